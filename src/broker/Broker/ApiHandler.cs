@@ -18,11 +18,15 @@ public interface IApiHandler
 
     VersionRange Versions { get; }
 
-    /// <summary>Whether ApiVersions lists the API now. It is served either way, because a client keeps the list for its whole connection.</summary>
+    /// <summary>
+    /// Whether ApiVersions lists the API now. It is served either way, because a client keeps the list for its whole
+    /// connection.
+    /// </summary>
     bool IsAdvertised => true;
 
     /// <summary>
-    /// Every permission that the API asks for, as in Kafka's table "Operations and Resources on Protocols"; empty where every client may ask.
+    /// Every permission that the API asks for, as in Kafka's table "Operations and Resources on Protocols"; empty where
+    /// every client may ask.
     /// </summary>
     IReadOnlyList<Permission> Permissions { get; }
 
@@ -31,7 +35,8 @@ public interface IApiHandler
 }
 
 /// <summary>
-/// An API whose requests are refused as a whole to a client that lacks the first of its permissions. The dispatcher checks that one.
+/// An API whose requests are refused as a whole to a client that lacks the first of its permissions. The dispatcher
+/// checks that one.
 /// </summary>
 public interface IGuardedApiHandler : IApiHandler
 {
@@ -46,7 +51,8 @@ public interface IGuardedApiHandler : IApiHandler
 /// A handler of requests of one type, which checks its permissions itself for each resource that a request names
 /// (<see cref="RequestAuthorization"/>).
 /// </summary>
-public abstract class ApiHandler<TRequest>(ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions) : IApiHandler
+public abstract class ApiHandler<TRequest>(ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions)
+    : IApiHandler
     where TRequest : class, IRequestMessage
 {
     public ApiKey Key => key;
@@ -57,24 +63,30 @@ public abstract class ApiHandler<TRequest>(ApiKey key, VersionRange versions, IR
 
     public IReadOnlyList<Permission> Permissions => permissions;
 
-    public ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request) => HandleAsync(context, (TRequest)request);
+    public ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request) =>
+        HandleAsync(context, (TRequest)request);
 
     protected abstract ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TRequest request);
 
-    protected static ValueTask<IResponseMessage?> ResponseTo(IResponseMessage response) => ValueTask.FromResult<IResponseMessage?>(response);
+    protected static ValueTask<IResponseMessage?> ResponseTo(IResponseMessage response) =>
+        ValueTask.FromResult<IResponseMessage?>(response);
 }
 
-/// <summary>A handler of requests of one type that need a permission on the cluster, or on the one group that they are about.</summary>
+/// <summary>
+/// A handler of requests of one type that need a permission on the cluster, or on the one group that they are about.
+/// </summary>
 /// <param name="permissions">
 /// The dispatcher checks the first one, for the request as a whole; the handler checks the others, for each resource.
 /// </param>
-public abstract class GuardedApiHandler<TRequest>(ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions)
+public abstract class GuardedApiHandler<TRequest>(
+    ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions)
     : ApiHandler<TRequest>(key, versions, permissions), IGuardedApiHandler
     where TRequest : class, IRequestMessage
 {
     public Resource ResourceOf(IRequestMessage request) => ResourceOf((TRequest)request);
 
-    public IResponseMessage Reject(IRequestMessage request, short version, ErrorCode error) => Reject((TRequest)request, version, error);
+    public IResponseMessage Reject(IRequestMessage request, short version, ErrorCode error) =>
+        Reject((TRequest)request, version, error);
 
     protected virtual Resource ResourceOf(TRequest request) => Resource.Cluster;
 

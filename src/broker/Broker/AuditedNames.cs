@@ -5,8 +5,8 @@ using Milena.Security.Rules;
 namespace Milena.Broker;
 
 /// <summary>
-/// The users, ACLs and quotas named in a request that needs a cluster permission. Without them, the audit would show only that something was changed.
-/// Passwords are never included.
+/// The users, ACLs and quotas named in a request that needs a cluster permission. Without them, the audit would show
+/// only that something was changed. Passwords are never included.
 /// </summary>
 internal static class AuditedNames
 {
@@ -65,7 +65,8 @@ internal static class AuditedNames
         return topics.Prepend($"{(Wire.MirrorAction)request.Action} mirror '{request.Mirror}'");
     }
 
-    private static string FormatAcl(sbyte permission, string? principal, sbyte operation, sbyte pattern, sbyte type, string? name, string? host)
+    private static string FormatAcl(
+        sbyte permission, string? principal, sbyte operation, sbyte pattern, sbyte type, string? name, string? host)
     {
         var resourceName = name is null ? "Any" : $"'{name}'";
         return $"{FormatEnum((RulePermission)permission)} {principal ?? "Any"} {FormatEnum((Operation)operation)} "

@@ -12,7 +12,9 @@ using Milena.Settings;
 
 namespace Milena.Broker;
 
-/// <summary>What the handlers share: this node's view of the cluster and its own replicas. Made once, at start.</summary>
+/// <summary>
+/// What the handlers share: this node's view of the cluster and its own replicas. Made once, at start.
+/// </summary>
 public sealed record BrokerContext(
     int BrokerId,
     string ClusterId,
@@ -26,7 +28,9 @@ public sealed record BrokerContext(
 {
     private static readonly TimeSpan MaxLeaderWait = TimeSpan.FromSeconds(5);
 
-    /// <summary>Writes one of <see cref="NodeReports"/>, given its name. Null where the broker has no node around it.</summary>
+    /// <summary>
+    /// Writes one of <see cref="NodeReports"/>, given its name. Null where the broker has no node around it.
+    /// </summary>
     public Func<string, Task<string>>? Report { get; init; }
 
     /// <summary>The directory whose groups the authorizer uses; null for none.</summary>
@@ -48,8 +52,8 @@ public sealed record BrokerContext(
     public IClientMetricsReceiver? ClientMetrics { get; init; }
 
     /// <summary>
-    /// Takes the image that a change of settings would give, and the listener at which the change has arrived. Returns why this broker's listeners
-    /// cannot follow it, or null.
+    /// Takes the image that a change of settings would give, and the listener at which the change has arrived. Returns
+    /// why this broker's listeners cannot follow it, or null.
     /// </summary>
     public Func<MetadataImage, string, string?> ListenersError { get; init; } = (_, _) => null;
 
@@ -62,10 +66,13 @@ public sealed record BrokerContext(
     public MetadataImage Image => Metadata.Current;
 
     /// <summary>The client quotas. One instance counts for all listeners.</summary>
-    /// <remarks>Kafka spreads a new client's usage over all windows but the current one, so these make the burst.</remarks>
+    /// <remarks>
+    /// Kafka spreads a new client's usage over all windows but the current one, so these make the burst.
+    /// </remarks>
     public ClientQuotas Quotas { get; } = new(
         () => Metadata.Current.Access.Quotas,
-        TimeSpan.FromSeconds(Settings.GetInt("quota.window.size.seconds")) * Math.Max(1, Settings.GetInt("quota.window.num") - 1),
+        TimeSpan.FromSeconds(Settings.GetInt("quota.window.size.seconds"))
+            * Math.Max(1, Settings.GetInt("quota.window.num") - 1),
         Time)
     {
         Sample = TimeSpan.FromSeconds(Settings.GetInt("quota.window.size.seconds")),
@@ -74,13 +81,18 @@ public sealed record BrokerContext(
     /// <summary>The quotas of created and deleted partitions, which have windows of their own.</summary>
     internal ClientQuotas MutationQuotas { get; } = new(
         () => Metadata.Current.Access.Quotas,
-        TimeSpan.FromSeconds(Settings.GetInt("controller.quota.window.size.seconds")) * Settings.GetInt("controller.quota.window.num"),
+        TimeSpan.FromSeconds(Settings.GetInt("controller.quota.window.size.seconds"))
+            * Settings.GetInt("controller.quota.window.num"),
         Time);
 
     /// <inheritdoc cref="ClientQuotas.FindFetchAllowance"/>
-    internal int? FindFetchAllowance(RequestContext client) => Quotas.FindFetchAllowance(client.Connection.Principal, client.ClientId);
+    internal int? FindFetchAllowance(RequestContext client) =>
+        Quotas.FindFetchAllowance(client.Connection.Principal, client.ClientId);
 
-    /// <summary>The address at which clients of a listener reach a broker; null if the broker is unknown, fenced or lacks that listener.</summary>
+    /// <summary>
+    /// The address at which clients of a listener reach a broker; null if the broker is unknown, fenced or lacks that
+    /// listener.
+    /// </summary>
     public BrokerEndPoint? EndPointOf(int brokerId, string listenerName)
     {
         if (!Image.Brokers.TryGetValue(brokerId, out var broker) || broker.Fenced)
@@ -91,7 +103,9 @@ public sealed record BrokerContext(
         return broker.EndPoint(listenerName);
     }
 
-    /// <summary>Sets the topic name from the topic id, if the request carries an id. Otherwise the name stays as it is.</summary>
+    /// <summary>
+    /// Sets the topic name from the topic id, if the request carries an id. Otherwise the name stays as it is.
+    /// </summary>
     public ErrorCode ResolveTopic(ref string name, Guid topicId)
     {
         if (topicId == Guid.Empty)
@@ -109,8 +123,9 @@ public sealed record BrokerContext(
     }
 
     /// <summary>
-    /// Waits, for a bounded time, until the replicas of these topics that this broker leads have started. A client that learns of a topic too early
-    /// gets NOT_LEADER_OR_FOLLOWER, and may then resend its in-flight requests out of order.
+    /// Waits, for a bounded time, until the replicas of these topics that this broker leads have started. A client that
+    /// learns of a topic too early gets NOT_LEADER_OR_FOLLOWER, and may then resend its in-flight requests out of
+    /// order.
     /// </summary>
     public async Task WhenLeadingAsync(IEnumerable<string> topics)
     {
@@ -134,7 +149,8 @@ public sealed record BrokerContext(
     }
 
     /// <summary>
-    /// Whether the local replica, which was not the leader a moment ago, leads the partition by now or is about to, according to the metadata.
+    /// Whether the local replica, which was not the leader a moment ago, leads the partition by now or is about to,
+    /// according to the metadata.
     /// </summary>
     public bool IsAboutToLead(Guid topicId, int partition)
     {
@@ -160,7 +176,8 @@ public sealed record BrokerContext(
 
     /// <summary>The replica that must respond for a partition, or why there is none.</summary>
     /// <param name="anyReplica">True if a follower may respond too.</param>
-    public ErrorCode FindLeader(TopicPartition partition, int currentLeaderEpoch, out Replica? replica, bool anyReplica = false)
+    public ErrorCode FindLeader(
+        TopicPartition partition, int currentLeaderEpoch, out Replica? replica, bool anyReplica = false)
     {
         replica = null;
         if (Image.FindTopic(partition.Topic) is not { } topic)
@@ -172,7 +189,8 @@ public sealed record BrokerContext(
     }
 
     /// <inheritdoc cref="FindLeader(TopicPartition, int, out Replica?, bool)"/>
-    public ErrorCode FindLeader(Guid topicId, int partition, int currentLeaderEpoch, out Replica? replica, bool anyReplica = false)
+    public ErrorCode FindLeader(
+        Guid topicId, int partition, int currentLeaderEpoch, out Replica? replica, bool anyReplica = false)
     {
         replica = Replicas.Directory.Find(topicId, partition);
         if (replica is not null)

@@ -4,7 +4,10 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Broker;
 
 /// <summary>The levels of a process's loggers, which may change while it runs (KIP-412). Thread-safe.</summary>
-/// <remarks>Names form a tree by their dots. A logger without a level of its own has that of its parent, and at last that of the root.</remarks>
+/// <remarks>
+/// Names form a tree by their dots. A logger without a level of its own has that of its parent, and at last that of the
+/// root.
+/// </remarks>
 public sealed class LogLevels
 {
     private readonly ConcurrentDictionary<string, Logger> _loggers = new();

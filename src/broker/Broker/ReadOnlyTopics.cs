@@ -10,7 +10,8 @@ internal static class ReadOnlyTopics
     /// <summary>No client retries it, and none takes it for a reason to end the producer.</summary>
     public const ErrorCode Error = ErrorCode.PolicyViolation;
 
-    public static bool RejectsWrites(MetadataImage image, string topic) => image.FindTopic(topic) is { } found && FindRejectionReason(image, found.Id) is not null;
+    public static bool RejectsWrites(MetadataImage image, string topic) =>
+        image.FindTopic(topic) is { } found && FindRejectionReason(image, found.Id) is not null;
 
     /// <returns>
     /// Null if the write may go on to the replica. That includes a topic that is being sealed: the cutover may be
@@ -37,12 +38,19 @@ internal static class ReadOnlyTopics
             + $"Write to that cluster, or cut the topic over with: milena mirror switch {mirrored.Mirror} {topic.Name}";
     }
 
-    /// <summary>Whether the source may hold offsets beyond the end of the topic's logs that will still arrive.</summary>
+    /// <summary>
+    /// Whether the source may hold offsets beyond the end of the topic's logs that will still arrive.
+    /// </summary>
     public static bool MayGrowFromSource(MetadataImage image, Guid topicId) =>
         image.Mirrors.Find(topicId) is { IsReadOnly: true } and not { State: MirrorState.Sealing, IsForced: true };
 
-    /// <summary>Whether a consumer whose offset is beyond the end of a log waits, instead of getting OFFSET_OUT_OF_RANGE.</summary>
-    /// <param name="checksEpochs">Whether the consumer checks its offset under each new leader epoch. It then learns the end after a forced cutover.</param>
+    /// <summary>
+    /// Whether a consumer whose offset is beyond the end of a log waits, instead of getting OFFSET_OUT_OF_RANGE.
+    /// </summary>
+    /// <param name="checksEpochs">
+    /// Whether the consumer checks its offset under each new leader epoch. It then learns the end after a forced
+    /// cutover.
+    /// </param>
     public static bool CanWaitBeyondLogEnd(MetadataImage image, Guid topicId, bool checksEpochs)
     {
         if (checksEpochs)

@@ -12,23 +12,27 @@ public static class RequestAuthorization
     private static readonly Operation[] GroupOperations =
         [Operation.Read, Operation.Delete, Operation.Describe, Operation.DescribeConfigs, Operation.AlterConfigs];
 
-    private static readonly Operation[] TopicOperations = [.. GroupOperations, Operation.Write, Operation.Create, Operation.Alter];
+    private static readonly Operation[] TopicOperations =
+        [.. GroupOperations, Operation.Write, Operation.Create, Operation.Alter];
 
     private static readonly Operation[] ClusterOperations =
     [
-        Operation.Create, Operation.Alter, Operation.Describe, Operation.ClusterAction, Operation.DescribeConfigs, Operation.AlterConfigs,
+        Operation.Create, Operation.Alter, Operation.Describe, Operation.ClusterAction, Operation.DescribeConfigs,
+        Operation.AlterConfigs,
         Operation.IdempotentWrite,
     ];
 
     /// <summary>Whether the client may perform an operation. The decision is audited.</summary>
     /// <param name="elsewhere">Another resource on which the same right is enough.</param>
-    public static bool Allows(this RequestContext context, Operation operation, Resource resource, Resource? elsewhere = null)
+    public static bool Allows(
+        this RequestContext context, Operation operation, Resource resource, Resource? elsewhere = null)
     {
         var isAllowedElsewhere = elsewhere is { } other && context.WouldAllow(operation, other);
         var isAllowed = isAllowedElsewhere || context.WouldAllow(operation, resource);
         if (!isAllowed && context.Connection.Principal.Type == Principal.ServiceType)
         {
-            // Do not audit every repeated rejection: a service that looks for its topic every second would flood the audit.
+            // Do not audit every repeated rejection: a service that looks for its topic every second would flood the
+            // audit.
             var isReported = context.ServiceRefused?.Invoke(context.Connection.Principal, operation, resource) ?? true;
             if (!isReported && operation == Operation.Describe)
             {
@@ -56,7 +60,8 @@ public static class RequestAuthorization
         }
 
         audit.Add(new AuditEvent.Decision(
-            audit.Now, $"kafka.{(ApiKey)context.ApiKey}", connection.Principal, connection.Host, operation, resource, isAllowed)
+            audit.Now, $"kafka.{(ApiKey)context.ApiKey}", connection.Principal, connection.Host, operation, resource,
+            isAllowed)
         {
             ClientId = context.ClientId,
             CorrelationId = context.CorrelationId,
@@ -65,15 +70,18 @@ public static class RequestAuthorization
     }
 
     /// <summary>
-    /// Like <see cref="Allows"/>, but not audited. For the broker's own checks, whose result refuses nothing that the client asked for.
+    /// Like <see cref="Allows"/>, but not audited. For the broker's own checks, whose result refuses nothing that the
+    /// client asked for.
     /// </summary>
     /// <remarks>Without an authorizer, which the dispatcher sets, a client may do nothing.</remarks>
     public static bool WouldAllow(this RequestContext context, Operation operation, Resource resource) =>
-        context.Authorizer is { } authorizer && authorizer.IsAllowed(context.Connection.Principal, context.Connection.Host, operation, resource);
+        context.Authorizer is { } authorizer
+        && authorizer.IsAllowed(context.Connection.Principal, context.Connection.Host, operation, resource);
 
     /// <inheritdoc cref="IAuthorizer.IsAllowedOnAny"/>
     public static bool AllowsOnAny(this RequestContext context, Operation operation, ResourceType type) =>
-        context.Authorizer is { } authorizer && authorizer.IsAllowedOnAny(context.Connection.Principal, context.Connection.Host, operation, type);
+        context.Authorizer is { } authorizer
+        && authorizer.IsAllowedOnAny(context.Connection.Principal, context.Connection.Host, operation, type);
 
     /// <returns>None, or the authorization error for that type of resource.</returns>
     public static ErrorCode Check(this RequestContext context, Operation operation, Resource resource) =>
@@ -83,7 +91,11 @@ public static class RequestAuthorization
     /// <param name="elsewhere">As in <see cref="Allows"/>.</param>
     /// <returns>What was taken out, in its order.</returns>
     public static IReadOnlyList<T> TakeRejected<T>(
-        this RequestContext context, List<T> requested, Operation operation, Func<T, Resource> resourceOf, Resource? elsewhere = null)
+        this RequestContext context,
+        List<T> requested,
+        Operation operation,
+        Func<T, Resource> resourceOf,
+        Resource? elsewhere = null)
     {
         List<T>? rejected = null;
         requested.RemoveAll(item =>
@@ -100,7 +112,9 @@ public static class RequestAuthorization
         return rejected is null ? [] : rejected;
     }
 
-    /// <summary>All that the client may do with a resource, as a bit set of Kafka's operation codes (KIP-430).</summary>
+    /// <summary>
+    /// All that the client may do with a resource, as a bit set of Kafka's operation codes (KIP-430).
+    /// </summary>
     public static int AuthorizedOperations(this RequestContext context, Resource resource)
     {
         var operations = resource.Type switch

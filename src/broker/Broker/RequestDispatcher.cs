@@ -8,8 +8,8 @@ using Milena.Security.Auditing;
 namespace Milena.Broker;
 
 /// <summary>
-/// Finds the handler of a request, and refuses requests that the client may not send at all. APIs without a handler are neither served nor
-/// advertised.
+/// Finds the handler of a request, and refuses requests that the client may not send at all. APIs without a handler are
+/// neither served nor advertised.
 /// </summary>
 public sealed class RequestDispatcher : IRequestDispatcher
 {
@@ -58,13 +58,15 @@ public sealed class RequestDispatcher : IRequestDispatcher
     }
 
     /// <summary>
-    /// Whether two requests of a connection may run at once. This is allowed for requests of the same key that fix their order before the handler
-    /// waits: appends in the replicas' mailboxes, and commits in the coordinators'. Reads change nothing, and conditional appends have no order.
-    /// Any other pipelined request must see the effects of the earlier ones.
+    /// Whether two requests of a connection may run at once. This is allowed for requests of the same key that fix
+    /// their order before the handler waits: appends in the replicas' mailboxes, and commits in the coordinators'.
+    /// Reads change nothing, and conditional appends have no order. Any other pipelined request must see the effects of
+    /// the earlier ones.
     /// </summary>
     public bool MayOverlap(short earlierApiKey, short laterApiKey) =>
         earlierApiKey == laterApiKey
-        && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit or ApiKey.AppendToKeys or ApiKey.ReadKey
+        && (ApiKey)laterApiKey is ApiKey.Produce or ApiKey.Fetch or ApiKey.OffsetCommit or ApiKey.AppendToKeys
+            or ApiKey.ReadKey
             or ApiKey.RestoreRecords;
 
     public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
@@ -108,5 +110,6 @@ public sealed class RequestDispatcher : IRequestDispatcher
         return api with { MinVersion = handler.Versions.Min, MaxVersion = handler.Versions.Max };
     }
 
-    private IApiHandler? FindHandler(short apiKey) => apiKey >= 0 && apiKey < _handlers.Length ? _handlers[apiKey] : null;
+    private IApiHandler? FindHandler(short apiKey) =>
+        apiKey >= 0 && apiKey < _handlers.Length ? _handlers[apiKey] : null;
 }

@@ -8,16 +8,18 @@ namespace Milena.Broker;
 
 /// <summary>Charges requests to their clients' quotas, and throttles clients that exceed them.</summary>
 /// <remarks>
-/// A throttled client gets its response at once, with the time to wait; its connection reads no further request until then. Followers, and brokers
-/// that ask on behalf of clients, have no quota here: replication has its own limits, and a throttled client must not break up the cluster.
+/// A throttled client gets its response at once, with the time to wait; its connection reads no further request until
+/// then. Followers, and brokers that ask on behalf of clients, have no quota here: replication has its own limits, and
+/// a throttled client must not break up the cluster.
 /// </remarks>
 public sealed class RequestQuotas(ClientQuotas quotas)
 {
     private const int NoFollower = -1;
 
     /// <summary>
-    /// Consumers that share a quota would all return at the same moment, and the nearest would get the records each time. A random addition to
-    /// their pauses prevents that. It costs no throughput, because the quota accrues meanwhile.
+    /// Consumers that share a quota would all return at the same moment, and the nearest would get the records each
+    /// time. A random addition to their pauses prevents that. It costs no throughput, because the quota accrues
+    /// meanwhile.
     /// </summary>
     private static readonly TimeSpan MaxFetchJitter = TimeSpan.FromMilliseconds(100);
 
@@ -27,9 +29,11 @@ public sealed class RequestQuotas(ClientQuotas quotas)
     public bool AreSet => quotas.AreSet;
 
     /// <inheritdoc cref="IRequestDispatcher.DispatchAsync"/>
-    public async ValueTask<IResponseMessage?> HandleAsync(IApiHandler handler, RequestContext context, IRequestMessage request)
+    public async ValueTask<IResponseMessage?> HandleAsync(
+        IApiHandler handler, RequestContext context, IRequestMessage request)
     {
-        // Before login all clients are the same user, so a client that used up that quota would keep the others from logging in.
+        // Before login all clients are the same user, so a client that used up that quota would keep the others from
+        // logging in.
         if (context.Connection.Login is { IsDone: false } || IsFromBroker(handler, request))
         {
             return await handler.HandleAsync(context, request);
@@ -64,12 +68,20 @@ public sealed class RequestQuotas(ClientQuotas quotas)
             return TimeSpan.Zero;
         }
 
-        return quotas.Take(QuotaKeys.ProducerByteRate, context.Connection.Principal, context.ClientId, context.RequestBytes ?? recordBytes);
+        return quotas.Take(
+            QuotaKeys.ProducerByteRate,
+            context.Connection.Principal,
+            context.ClientId,
+            context.RequestBytes ?? recordBytes);
     }
 
     private TimeSpan ChargeRequestTime(RequestContext context, TimeSpan handlerTime)
     {
-        var pause = quotas.Take(QuotaKeys.RequestPercentage, context.Connection.Principal, context.ClientId, 100 * handlerTime.TotalSeconds);
+        var pause = quotas.Take(
+            QuotaKeys.RequestPercentage,
+            context.Connection.Principal,
+            context.ClientId,
+            100 * handlerTime.TotalSeconds);
         // One stall of the broker must not cost a client its group membership (KIP-124).
         return pause < quotas.Sample ? pause : quotas.Sample;
     }
@@ -92,7 +104,8 @@ public sealed class RequestQuotas(ClientQuotas quotas)
         return pause + jitter;
     }
 
-    internal static bool IsFromFollower(FetchRequest fetch) => fetch.ReplicaId > NoFollower || fetch.ReplicaState.ReplicaId > NoFollower;
+    internal static bool IsFromFollower(FetchRequest fetch) =>
+        fetch.ReplicaId > NoFollower || fetch.ReplicaState.ReplicaId > NoFollower;
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
@@ -106,7 +119,8 @@ public sealed class RequestQuotas(ClientQuotas quotas)
 
     private static long CountProducedBytes(IRequestMessage request) => request switch
     {
-        ProduceRequest produce => produce.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length)),
+        ProduceRequest produce =>
+            produce.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length)),
         AppendToKeysRequest appends => appends.Appends.Sum(append => (long)append.Records.Length),
         RestoreRecordsRequest restore => restore.Records.Length,
         _ => 0,
@@ -114,10 +128,12 @@ public sealed class RequestQuotas(ClientQuotas quotas)
 
     private static long? CountFetchedBytes(IResponseMessage? response) => response switch
     {
-        FetchResponse fetched => fetched.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
+        FetchResponse fetched =>
+            fetched.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
         ReadKeyResponse read => read.Records.Sum(record => (long)record.Value.Length + record.Headers.Length),
         FetchCompressedResponse compressed => compressed.RecordBytes,
-        ShareFetchResponse shared => shared.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
+        ShareFetchResponse shared =>
+            shared.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
         _ => null,
     };
 }

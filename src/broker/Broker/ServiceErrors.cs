@@ -6,11 +6,14 @@ using Milena.Security;
 namespace Milena.Broker;
 
 /// <summary>
-/// Logs the permissions that the node's services lack. A service gets only a general authorization error, and its clients see only that it fails.
+/// Logs the permissions that the node's services lack. A service gets only a general authorization error, and its
+/// clients see only that it fails.
 /// </summary>
 public sealed partial class ServiceErrors(ILogger logger)
 {
-    /// <summary>Bounds the table, because the clients of the REST proxy choose the resources that it asks for.</summary>
+    /// <summary>
+    /// Bounds the table, because the clients of the REST proxy choose the resources that it asks for.
+    /// </summary>
     private const int MaxTrackedRejections = 1000;
 
     private readonly ConcurrentDictionary<(Principal, Operation, Resource), int> _counts = new();
@@ -40,5 +43,6 @@ public sealed partial class ServiceErrors(ILogger logger)
         Level = LogLevel.Warning,
         Message =
             "{Principal} lacks permission {Operation} on {Type}:{Name}: add an ACL, or add the service and the users of brokers to super.users")]
-    private static partial void Lacks(ILogger logger, Principal principal, Operation operation, ResourceType type, string name);
+    private static partial void Lacks(
+        ILogger logger, Principal principal, Operation operation, ResourceType type, string name);
 }

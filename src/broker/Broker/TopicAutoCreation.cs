@@ -14,13 +14,20 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     /// <summary>The last rejection that was logged: clients ask again many times a second.</summary>
     private string? _lastLoggedError;
 
-    /// <summary>Whether the broker makes a topic that a client names (<c>auto.create.topics.enable</c>). Internal topics are always made.</summary>
+    /// <summary>
+    /// Whether the broker makes a topic that a client names (<c>auto.create.topics.enable</c>). Internal topics are
+    /// always made.
+    /// </summary>
     public bool Enabled => broker.Settings.GetBool("auto.create.topics.enable");
 
     /// <returns>For each name None when it exists now, else why it cannot be made.</returns>
     public async Task<IReadOnlyDictionary<string, ErrorCode>> CreateAsync(IEnumerable<string> names)
     {
-        var request = new CreateTopicsRequest { Topics = [.. names.Distinct().Select(DefineTopic)], TimeoutMs = (int)Timeout.TotalMilliseconds };
+        var request = new CreateTopicsRequest
+        {
+            Topics = [.. names.Distinct().Select(DefineTopic)],
+            TimeoutMs = (int)Timeout.TotalMilliseconds,
+        };
         try
         {
             var response = await broker.Controller.RequestAsync<CreateTopicsResponse>(request, Timeout);
@@ -39,7 +46,9 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         }
     }
 
-    /// <summary>Logs why an internal topic was not created. Clients learn only that there is no coordinator yet.</summary>
+    /// <summary>
+    /// Logs why an internal topic was not created. Clients learn only that there is no coordinator yet.
+    /// </summary>
     private void WarnOfRejection(CreateTopicsResponse.CreatableTopicResult topic)
     {
         var isCoordinatorTopic =
@@ -56,7 +65,9 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The internal topic {Topic} cannot be made, and clients that need it wait: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The internal topic {Topic} cannot be made, and clients that need it wait: {Reason}")]
     private static partial void NotMade(ILogger logger, string topic, string? reason);
 
     private CreateTopicsRequest.CreatableTopic DefineTopic(string name) => name switch
@@ -68,7 +79,8 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             ("compression.type", "producer")),
         TopicNames.TransactionState => DefineInternalTopic(
             name,
-            ("transaction.state.log.num.partitions", "transaction.state.log.replication.factor", "transaction.state.log.segment.bytes"),
+            ("transaction.state.log.num.partitions", "transaction.state.log.replication.factor",
+                "transaction.state.log.segment.bytes"),
             ("cleanup.policy", "compact"),
             ("compression.type", "uncompressed"),
             ("unclean.leader.election.enable", "false")),
@@ -76,7 +88,8 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             name,
             ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor",
                 "share.coordinator.state.topic.segment.bytes"),
-            // The coordinators prune this topic themselves. Its records build on each other, so neither retention nor compaction may remove one.
+            // The coordinators prune this topic themselves. Its records build on each other, so neither retention nor
+            // compaction may remove one.
             ("cleanup.policy", "delete"),
             ("retention.ms", "-1"),
             ("retention.bytes", "-1")),
@@ -85,7 +98,9 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
 
     /// <param name="sizeSettings">The settings that say how large the topic is to be.</param>
     private CreateTopicsRequest.CreatableTopic DefineInternalTopic(
-        string name, (string Partitions, string Replicas, string SegmentBytes) sizeSettings, params (string Name, string Value)[] configs)
+        string name,
+        (string Partitions, string Replicas, string SegmentBytes) sizeSettings,
+        params (string Name, string Value)[] configs)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
         {
@@ -95,21 +110,27 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             Configs =
             [
                 new() { Name = "segment.bytes", Value = broker.Settings.GetString(sizeSettings.SegmentBytes) },
-                .. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Name, Value = config.Value }),
+                .. configs.Select(
+                    config =>
+                        new CreateTopicsRequest.CreatableTopicConfig { Name = config.Name, Value = config.Value }),
             ],
         };
         if (topic.ReplicationFactor >= InternalTopics.FactorOfTwoInSync)
         {
             var minInSync = InternalTopics.MinInSyncOf(broker.Image, name, broker.Settings);
-            topic.Configs.Add(new() { Name = InternalTopics.MinInSyncReplicas, Value = minInSync.ToString(CultureInfo.InvariantCulture) });
+            topic.Configs.Add(new()
+            {
+                Name = InternalTopics.MinInSyncReplicas,
+                Value = minInSync.ToString(CultureInfo.InvariantCulture),
+            });
         }
 
         return topic;
     }
 
     /// <summary>
-    /// The configured replication factor, limited to the available brokers: a single node must be able to store offsets. The factor is raised when
-    /// brokers are added.
+    /// The configured replication factor, limited to the available brokers: a single node must be able to store
+    /// offsets. The factor is raised when brokers are added.
     /// </summary>
     private short GetInternalReplicationFactor(string setting)
     {

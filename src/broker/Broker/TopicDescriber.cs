@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Broker;
 
-/// <summary>Describes a topic for the Metadata and DescribeTopicPartitions responses, as seen through one listener.</summary>
+/// <summary>
+/// Describes a topic for the Metadata and DescribeTopicPartitions responses, as seen through one listener.
+/// </summary>
 public sealed class TopicDescriber(MetadataImage image, string listenerName)
 {
     public MetadataResponse.MetadataResponseTopic Describe(TopicImage topic, short version)
@@ -33,21 +35,22 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
         return response;
     }
 
-    public DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition Describe(PartitionRegistration partition, int index) => new()
-    {
-        ErrorCode = GetLeaderError(partition, version: short.MaxValue),
-        PartitionIndex = index,
-        LeaderId = IsReachable(partition.Leader) ? partition.Leader : PartitionRegistration.NoLeader,
-        LeaderEpoch = partition.LeaderEpoch,
-        ReplicaNodes = [.. partition.Replicas],
-        IsrNodes = [.. partition.Isr],
-        EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
-        LastKnownElr = [.. partition.LastKnownElr],
-        OfflineReplicas = [.. partition.Replicas.Where(id => IsOffline(partition, id))],
-    };
+    public DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition Describe(
+        PartitionRegistration partition, int index) => new()
+        {
+            ErrorCode = GetLeaderError(partition, version: short.MaxValue),
+            PartitionIndex = index,
+            LeaderId = IsReachable(partition.Leader) ? partition.Leader : PartitionRegistration.NoLeader,
+            LeaderEpoch = partition.LeaderEpoch,
+            ReplicaNodes = [.. partition.Replicas],
+            IsrNodes = [.. partition.Isr],
+            EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
+            LastKnownElr = [.. partition.LastKnownElr],
+            OfflineReplicas = [.. partition.Replicas.Where(id => IsOffline(partition, id))],
+        };
 
-    // Name a leader even before its replica has taken over: the other brokers already name it, and a client that finds no leader waits before it asks
-    // again.
+    // Name a leader even before its replica has taken over: the other brokers already name it, and a client that finds
+    // no leader waits before it asks again.
     private ErrorCode GetLeaderError(PartitionRegistration partition, short version)
     {
         if (IsReachable(partition.Leader))
@@ -60,8 +63,12 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
     }
 
     private bool IsReachable(int brokerId) =>
-        image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced && broker.EndPoint(listenerName) is not null;
+        image.Brokers.TryGetValue(brokerId, out var broker)
+        && !broker.Fenced
+        && broker.EndPoint(listenerName) is not null;
 
     private bool IsOffline(PartitionRegistration partition, int brokerId) =>
-        !image.Brokers.TryGetValue(brokerId, out var broker) || broker.Fenced || !broker.IsOnline(partition.DirectoryOf(brokerId));
+        !image.Brokers.TryGetValue(brokerId, out var broker)
+        || broker.Fenced
+        || !broker.IsOnline(partition.DirectoryOf(brokerId));
 }

@@ -16,7 +16,9 @@ using Milena.Storage;
 
 namespace Milena.Host;
 
-/// <summary>One running node: the services of its broker or of its connection to a cluster, followed by those of its modules.</summary>
+/// <summary>
+/// One running node: the services of its broker or of its connection to a cluster, followed by those of its modules.
+/// </summary>
 public sealed class MilenaNode : IAsyncDisposable
 {
     private readonly NodeTerminator _terminator;
@@ -24,7 +26,8 @@ public sealed class MilenaNode : IAsyncDisposable
     private bool _hasStarted;
 
     /// <param name="createOwn">Creates the host's own services, once the modules have added their parts.</param>
-    private MilenaNode(NodeContext context, NodeTerminator terminator, Func<NodeContext, IEnumerable<INodeService>> createOwn)
+    private MilenaNode(
+        NodeContext context, NodeTerminator terminator, Func<NodeContext, IEnumerable<INodeService>> createOwn)
     {
         Context = context;
         _terminator = terminator;
@@ -81,20 +84,30 @@ public sealed class MilenaNode : IAsyncDisposable
     private LocalBroker Broker => Context.Broker ?? throw new InvalidOperationException("This node has no broker.");
 
     /// <param name="stopping">Ends the wait for other nodes.</param>
-    /// <returns>The node, ready for clients; or one that ended by itself before it was, which <see cref="Ended"/> tells.</returns>
-    /// <exception cref="StartupException">A port is taken, or the data directory cannot be used: one line that says what to do.</exception>
+    /// <returns>
+    /// The node, ready for clients; or one that ended by itself before it was, which <see cref="Ended"/> tells.
+    /// </returns>
+    /// <exception cref="StartupException">
+    /// A port is taken, or the data directory cannot be used: one line that says what to do.
+    /// </exception>
     /// <exception cref="OperationCanceledException">It was stopped before it was ready.</exception>
-    public static Task<MilenaNode> StartAsync(NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, CancellationToken stopping) =>
+    public static Task<MilenaNode> StartAsync(
+        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, CancellationToken stopping) =>
         StartAsync(configuration, logs, time, time, NodeLinks.Direct, stopping);
 
     /// <inheritdoc cref="StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, CancellationToken)"/>
     /// <param name="time">The clock for traffic between nodes, and for client sockets.</param>
     /// <param name="recordTime">
-    /// The clock by which records and groups age: timestamps, retention, sessions, the expiry of offsets and producers, and request waits. It differs
-    /// from <paramref name="time"/> only in tests.
+    /// The clock by which records and groups age: timestamps, retention, sessions, the expiry of offsets and producers,
+    /// and request waits. It differs from <paramref name="time"/> only in tests.
     /// </param>
     internal static async Task<MilenaNode> StartAsync(
-        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links, CancellationToken stopping)
+        NodeConfiguration configuration,
+        ILoggerFactory logs,
+        TimeProvider time,
+        TimeProvider recordTime,
+        NodeLinks links,
+        CancellationToken stopping)
     {
         if (configuration.Remote is { } remote)
         {
@@ -112,25 +125,36 @@ public sealed class MilenaNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Completes when this node has applied metadata, or one of its coordinators has changed a group, offsets or a transaction.</summary>
+    /// <summary>
+    /// Completes when this node has applied metadata, or one of its coordinators has changed a group, offsets or a
+    /// transaction.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The node has no broker.</exception>
     public Task NextChange() => Task.WhenAny(Metadata.NextChange(), Broker.Coordinators.NextChange());
 
     /// <summary>Where a module's port is served; null where it is not.</summary>
     public Uri? AddressOf(ServicePort port) => Context.EndpointOf(port.Key)?.Address;
 
-    /// <summary>A client that talks to this node's broker without a socket, and to the others over TCP. Dispose it before the node.</summary>
-    /// <exception cref="InvalidOperationException">The node has no broker, or has ended before it took clients.</exception>
+    /// <summary>
+    /// A client that talks to this node's broker without a socket, and to the others over TCP. Dispose it before the
+    /// node.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// The node has no broker, or has ended before it took clients.
+    /// </exception>
     public MilenaClient CreateClient(ClientOptions? options = null)
     {
         var (transport, address) = Broker.ReachAsNode();
         return MilenaClient.Connect(transport, address, options);
     }
 
-    /// <summary>Ends the node as a kill of its process would: nothing is handed over, sent to others, or marked as closed.</summary>
+    /// <summary>
+    /// Ends the node as a kill of its process would: nothing is handed over, sent to others, or marked as closed.
+    /// </summary>
     public async Task KillAsync()
     {
-        // Close the client connections first, but await that last: a request may be waiting for something that ends only with the other services.
+        // Close the client connections first, but await that last: a request may be waiting for something that ends
+        // only with the other services.
         var closing = Context.Broker?.CloseAsync() ?? Task.CompletedTask;
         await _services.KillAsync();
         await closing;
@@ -152,7 +176,8 @@ public sealed class MilenaNode : IAsyncDisposable
         }
     }
 
-    private static MilenaNode CreateWithoutBroker(NodeConfiguration configuration, RemoteSettings remote, ILoggerFactory logs, TimeProvider time)
+    private static MilenaNode CreateWithoutBroker(
+        NodeConfiguration configuration, RemoteSettings remote, ILoggerFactory logs, TimeProvider time)
     {
         var log = logs.CreateLogger(NodeLog.Category);
         IdleSettings.Log(configuration, log);
@@ -168,7 +193,9 @@ public sealed class MilenaNode : IAsyncDisposable
         var terminator = new NodeTerminator();
         var cluster = new RemoteCluster(configuration, remote, terminator, logs, time);
         return new MilenaNode(
-            new NodeContext(configuration, cluster, http, logs, time), terminator, node => [new HttpPortsService(node.Ports), cluster]);
+            new NodeContext(configuration, cluster, http, logs, time),
+            terminator,
+            node => [new HttpPortsService(node.Ports), cluster]);
     }
 
     private static async Task<MilenaNode> CreateWithBrokerAsync(
@@ -178,7 +205,10 @@ public sealed class MilenaNode : IAsyncDisposable
         {
             var terminator = new NodeTerminator();
             var broker = new LocalBroker(bootstrap, terminator, logs, time, recordTime, links);
-            return new MilenaNode(new NodeContext(bootstrap.Configuration, broker, broker.Http, logs, time), terminator, broker.CreateServices);
+            return new MilenaNode(
+                new NodeContext(bootstrap.Configuration, broker, broker.Http, logs, time),
+                terminator,
+                broker.CreateServices);
         }
         catch (Exception e)
         {

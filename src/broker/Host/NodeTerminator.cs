@@ -3,7 +3,9 @@ using Milena.Platform;
 namespace Milena.Host;
 
 /// <summary>Why a node ended by itself.</summary>
-/// <param name="StartAgain">True if the process is healthy and should restart the node, because the cluster has continued without it.</param>
+/// <param name="StartAgain">
+/// True if the process is healthy and should restart the node, because the cluster has continued without it.
+/// </param>
 /// <param name="IsMisconfigured">Another start would end in the same way until the configuration is changed.</param>
 public sealed record NodeExit(string Reason, bool StartAgain, bool IsMisconfigured = false)
 {
@@ -11,7 +13,9 @@ public sealed record NodeExit(string Reason, bool StartAgain, bool IsMisconfigur
     internal bool IsShortage { get; init; }
 }
 
-/// <summary>Ends a node from within: its parts report here why it cannot continue. The first reason counts. Thread-safe.</summary>
+/// <summary>
+/// Ends a node from within: its parts report here why it cannot continue. The first reason counts. Thread-safe.
+/// </summary>
 internal sealed class NodeTerminator
 {
     private readonly TaskCompletionSource<NodeExit> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -28,12 +32,17 @@ internal sealed class NodeTerminator
     /// <summary>The process has to end with a failure.</summary>
     public void Fail(string reason) => SignalExit(new NodeExit(reason, StartAgain: false));
 
-    /// <summary>Like <see cref="Fail(string)"/>, unless the cause is a shortage: the node then starts again when that is over.</summary>
+    /// <summary>
+    /// Like <see cref="Fail(string)"/>, unless the cause is a shortage: the node then starts again when that is over.
+    /// </summary>
     public void Fail(string reason, Exception cause)
     {
         if (cause.IsShortage())
         {
-            SignalExit(new NodeExit($"A shortage keeps it from writing its files: {cause.Message}", StartAgain: true) { IsShortage = true });
+            SignalExit(new NodeExit($"A shortage keeps it from writing its files: {cause.Message}", StartAgain: true)
+            {
+                IsShortage = true,
+            });
         }
         else
         {

@@ -6,7 +6,8 @@ using Milena.Storage;
 namespace Milena.Mirroring;
 
 /// <summary>
-/// Finds out whether compaction at the source hides a difference between the logs: a tombstone or marker that was never copied, or lost records.
+/// Finds out whether compaction at the source hides a difference between the logs: a tombstone or marker that was never
+/// copied, or lost records.
 /// </summary>
 /// <remarks>
 /// Kafka does not report what its cleaner has removed. But compaction removes a record only if a later one has the same
@@ -21,7 +22,9 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     /// <summary>The number of passes is multiplied by this when a pass has too many keys.</summary>
     private const uint PassGrowthFactor = 4;
 
-    /// <summary>A result holds this many times as long as the check took, so that checks take a small part of the time.</summary>
+    /// <summary>
+    /// A result holds this many times as long as the check took, so that checks take a small part of the time.
+    /// </summary>
     private const int ResultLifetimeFactor = 10;
 
     private const int MaxEmptyResponses = 20;
@@ -30,11 +33,14 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
     private static readonly TimeSpan LongPoll = TimeSpan.FromMilliseconds(500);
 
-    private readonly SourceConnection _connection = new(source, cluster, partition.Leader.Broker, ConnectionUse.ExtraFetching);
+    private readonly SourceConnection _connection =
+        new(source, cluster, partition.Leader.Broker, ConnectionUse.ExtraFetching);
     private readonly Log _log = partition.Replica.Log;
     private readonly long _localEndOffset = partition.Replica.Log.LogEndOffset;
 
-    /// <summary>The hashes of the keys whose value here was not seen at the source yet, with offset and hash of that value.</summary>
+    /// <summary>
+    /// The hashes of the keys whose value here was not seen at the source yet, with offset and hash of that value.
+    /// </summary>
     private readonly Dictionary<ulong, (long Offset, ulong Value)> _unmatchedKeys = [];
 
     /// <summary>The transactions that are open here, by producer id.</summary>
@@ -42,7 +48,9 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         partition.Replica.Log.DescribeProducers().Where(producer => producer.TransactionFirstOffset >= 0)
             .ToDictionary(producer => producer.ProducerId);
 
-    /// <summary>By producer id, whether the source continues or ends the open transaction; absent while unknown.</summary>
+    /// <summary>
+    /// By producer id, whether the source continues or ends the open transaction; absent while unknown.
+    /// </summary>
     private readonly Dictionary<long, bool> _isContinuedAtSource = [];
 
     /// <summary>The source's last batch that begins below the local log end offset.</summary>
@@ -50,7 +58,9 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     private byte[]? _lastSourceBatch;
     private long _sourceStartOffset;
 
-    /// <summary>Gives the partition back to its source, to be followed or stopped. After an exception the caller must do that.</summary>
+    /// <summary>
+    /// Gives the partition back to its source, to be followed or stopped. After an exception the caller must do that.
+    /// </summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
         var startedAt = source.Time.GetTimestamp();
@@ -81,7 +91,9 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         source.ScheduleLeaderLookup(partition, TimeSpan.Zero);
     }
 
-    /// <summary>Compares one share of the keys in each pass, and stops after a pass that leaves keys unmatched.</summary>
+    /// <summary>
+    /// Compares one share of the keys in each pass, and stops after a pass that leaves keys unmatched.
+    /// </summary>
     private async Task CompareKeysAsync(CancellationToken cancellation)
     {
         var passes = 1u;
@@ -103,7 +115,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         const string WhileBehind = "while the mirror was behind for longer than delete.retention.ms";
         if (RecordBatchHeader.TryRead(_lastSourceBatch, out var lastHeader) == ErrorCode.None)
         {
-            if (lastHeader.NextOffset > _localEndOffset || !Histories.Agree(_log, _lastSourceBatch, partition.FirstEpoch))
+            if (lastHeader.NextOffset > _localEndOffset
+                || !Histories.Agree(_log, _lastSourceBatch, partition.FirstEpoch))
             {
                 return $"The source has lost records that are here: it has others at offset {lastHeader.BaseOffset}.";
             }
@@ -138,7 +151,9 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     {
         var start = _log.LogStartOffset;
         var aborted = _log.AbortedTransactions(start, _localEndOffset)
-            .ToLookup(transaction => transaction.ProducerId, transaction => (transaction.FirstOffset, transaction.LastOffset));
+            .ToLookup(
+                transaction => transaction.ProducerId,
+                transaction => (transaction.FirstOffset, transaction.LastOffset));
         var isTooLarge = false;
         var batchOffset = -1L;
         var isCommitted = false;
@@ -178,16 +193,21 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
         bool IsInCommittedTransaction(long producerId)
         {
-            if (_openTransactions.TryGetValue(producerId, out var producer) && producer.TransactionFirstOffset <= batchOffset)
+            if (_openTransactions.TryGetValue(producerId, out var producer)
+                && producer.TransactionFirstOffset <= batchOffset)
             {
                 return false;
             }
 
-            return !aborted[producerId].Any(range => range.FirstOffset <= batchOffset && batchOffset < range.LastOffset);
+            return !aborted[producerId].Any(
+                range => range.FirstOffset <= batchOffset && batchOffset < range.LastOffset);
         }
     }
 
-    /// <summary>Reads the source up to its end at the last response, because its cleaner may meanwhile replace a record by a later one.</summary>
+    /// <summary>
+    /// Reads the source up to its end at the last response, because its cleaner may meanwhile replace a record by a
+    /// later one.
+    /// </summary>
     private async Task MatchAgainstSourceAsync(CancellationToken cancellation)
     {
         var offset = _log.LogStartOffset;
@@ -195,7 +215,8 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         while (HasMoreToMatch(offset) && !partition.IsEnded)
         {
             await _connection.WaitForQuotaAsync(cancellation).ConfigureAwait(false);
-            using var response = await _connection.FetchAsync([(partition, offset)], LongPoll, cancellation).ConfigureAwait(false);
+            using var response =
+                await _connection.FetchAsync([(partition, offset)], LongPoll, cancellation).ConfigureAwait(false);
             var data = response.Message.Responses.SelectMany(topic => topic.Partitions).FirstOrDefault();
             if (data?.ErrorCode == ErrorCode.OffsetOutOfRange)
             {
@@ -236,13 +257,15 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         }
     }
 
-    private bool HasMoreToMatch(long offset) => offset < _localEndOffset || _unmatchedKeys.Count > 0 || _isContinuedAtSource.Count < _openTransactions.Count;
+    private bool HasMoreToMatch(long offset) =>
+        offset < _localEndOffset || _unmatchedKeys.Count > 0 || _isContinuedAtSource.Count < _openTransactions.Count;
 
     /// <returns>The offset to fetch next.</returns>
     private long MatchBatches(ReadOnlySpan<byte> batches, long from)
     {
         RememberLastSourceBatch(batches);
-        return LogReplay.Run(batches, from, MatchRecord, (in header, in _) => TrackTransaction(header, isContinued: true));
+        return LogReplay.Run(
+            batches, from, MatchRecord, (in header, in _) => TrackTransaction(header, isContinued: true));
     }
 
     private void RememberLastSourceBatch(ReadOnlySpan<byte> batches)
@@ -278,13 +301,16 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             }
         }
 
-        // A marker stays as long as a record of its transaction. A record beyond the end here may belong to the producer's next one.
+        // A marker stays as long as a record of its transaction. A record beyond the end here may belong to the
+        // producer's next one.
         TrackTransaction(header, isContinued: header.BaseOffset < _localEndOffset);
     }
 
     private void TrackTransaction(in RecordBatchHeader header, bool isContinued)
     {
-        if (header.IsTransactional && _openTransactions.TryGetValue(header.ProducerId, out var open) && header.BaseOffset >= open.TransactionFirstOffset)
+        if (header.IsTransactional
+            && _openTransactions.TryGetValue(header.ProducerId, out var open)
+            && header.BaseOffset >= open.TransactionFirstOffset)
         {
             _isContinuedAtSource.TryAdd(header.ProducerId, isContinued);
         }

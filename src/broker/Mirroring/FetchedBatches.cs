@@ -6,7 +6,9 @@ namespace Milena.Mirroring;
 /// <param name="Bytes">The size of the whole batches at the start. A source cuts the last batch to fit.</param>
 /// <param name="First">Null if there is no whole batch.</param>
 /// <param name="HasGaps">Whether compaction has removed records from the offsets that are new here.</param>
-/// <param name="Fault">Why the bytes after the whole batches are no batch; null if they may be the start of one.</param>
+/// <param name="Fault">
+/// Why the bytes after the whole batches are no batch; null if they may be the start of one.
+/// </param>
 internal readonly record struct FetchedBatches(int Bytes, RecordBatchHeader? First, bool HasGaps, string? Fault)
 {
     /// <param name="nextOffset">The first offset that is new here.</param>
@@ -17,7 +19,10 @@ internal readonly record struct FetchedBatches(int Bytes, RecordBatchHeader? Fir
         {
             if (bytes[RecordBatchHeader.MagicAt] < RecordBatchHeader.CurrentMagic)
             {
-                return summary with { Fault = $"The source stores offset {nextOffset} in the format of Kafka before 0.11, which Milena does not keep." };
+                return summary with
+                {
+                    Fault = $"The source stores offset {nextOffset} in the format of Kafka before 0.11, which Milena does not keep.",
+                };
             }
 
             if (RecordBatchHeader.TryRead(bytes, out var header) != ErrorCode.None)

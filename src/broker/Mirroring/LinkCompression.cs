@@ -5,7 +5,9 @@ using Milena.Wire;
 
 namespace Milena.Mirroring;
 
-/// <summary>Decides when a source that is Milena should compress its responses, and packs and unpacks such fetches.</summary>
+/// <summary>
+/// Decides when a source that is Milena should compress its responses, and packs and unpacks such fetches.
+/// </summary>
 /// <remarks>
 /// Compression helps if the link limits the mirror, which shows as full and slow responses. Only uncompressed responses
 /// measure the link.
@@ -37,7 +39,9 @@ internal sealed class LinkCompression(TimeProvider time)
         return new FetchCompressedRequest { FetchVersion = version, Fetch = buffer.ToArray() };
     }
 
-    /// <summary>Measures the link by a response that follows a full one: any other may have waited for records.</summary>
+    /// <summary>
+    /// Measures the link by a response that follows a full one: any other may have waited for records.
+    /// </summary>
     public void RecordResponse(long bytes, bool isFull, TimeSpan elapsed)
     {
         var isBacklogged = _wasLastResponseFull && isFull;
@@ -59,7 +63,12 @@ internal sealed class LinkCompression(TimeProvider time)
             throw new InvalidDataException($"It responds with {result.ErrorCode} to a compressed fetch.");
         }
 
-        if (!Compression.TryDecompress(CompressionCodec.Zstd, result.Fetch.Span, Compression.MaxDecompressedBound, out var decompressed, out var reason))
+        if (!Compression.TryDecompress(
+            CompressionCodec.Zstd,
+            result.Fetch.Span,
+            Compression.MaxDecompressedBound,
+            out var decompressed,
+            out var reason))
         {
             _isWorthwhile = false;
             throw new InvalidDataException($"Its response cannot be decompressed: {reason}");
@@ -68,7 +77,9 @@ internal sealed class LinkCompression(TimeProvider time)
         using (decompressed)
         {
             // Batches that their producers have compressed gain nothing.
-            if (_wasLastResponseFull && result.RecordBytes != 0 && result.Fetch.Length >= MaxCompressedRatio * decompressed!.Length)
+            if (_wasLastResponseFull
+                && result.RecordBytes != 0
+                && result.Fetch.Length >= MaxCompressedRatio * decompressed!.Length)
             {
                 _isWorthwhile = false;
             }

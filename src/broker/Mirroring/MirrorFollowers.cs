@@ -8,9 +8,13 @@ namespace Milena.Mirroring;
 
 /// <summary>Lets each mirrored partition that this broker leads follow its source, and reports how far it is.</summary>
 /// <remarks>Nothing runs before the metadata has a mirror.</remarks>
-public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata, ILoggerFactory logs) : IMirrorProgress, IAsyncDisposable
+public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata, ILoggerFactory logs)
+    : IMirrorProgress, IAsyncDisposable
 {
-    /// <summary>Thousands of leaders change at once when a broker fails. This pause lets one pass over the partitions take many of them.</summary>
+    /// <summary>
+    /// Thousands of leaders change at once when a broker fails. This pause lets one pass over the partitions take many
+    /// of them.
+    /// </summary>
     private static readonly TimeSpan PassInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly ILogger _logger = logs.CreateLogger("Milena.Mirroring");
@@ -61,12 +65,15 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         _sources.Clear();
     }
 
-    /// <summary>A pause lets a stopped partition try again. It may be over before the next pass, so each image is looked at.</summary>
+    /// <summary>
+    /// A pause lets a stopped partition try again. It may be over before the next pass, so each image is looked at.
+    /// </summary>
     private void EndPausedPartitions(MirrorsImage mirrors)
     {
         if (!ReferenceEquals(mirrors, _lastSeenMirrors) && mirrors.Topics.Values.Any(topic => topic.IsPaused))
         {
-            foreach (var (_, partition) in _partitions.Where(partition => mirrors.Find(partition.Key.TopicId) is { IsPaused: true }))
+            foreach (var (_, partition) in _partitions.Where(
+                partition => mirrors.Find(partition.Key.TopicId) is { IsPaused: true }))
             {
                 partition.End();
             }
@@ -81,7 +88,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         {
             if (_running is null && !metadata.Current.Mirrors.IsEmpty && !_stopping.IsCancellationRequested)
             {
-                _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(_logger, error)).Start(RunReconcileLoopAsync, _stopping.Token);
+                _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(_logger, error))
+                    .Start(RunReconcileLoopAsync, _stopping.Token);
             }
         }
 
@@ -105,7 +113,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     {
         foreach (var (name, source) in _sources.ToList())
         {
-            if (mirrors.ByName.GetValueOrDefault(name) is not { IsPaused: false } mirror || !source.MatchesMirror(mirror))
+            if (mirrors.ByName.GetValueOrDefault(name) is not { IsPaused: false } mirror
+                || !source.MatchesMirror(mirror))
             {
                 _sources.Remove(name);
                 await source.DisposeAsync().ConfigureAwait(false);
@@ -143,7 +152,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
                 if (replicas.Directory.Find(topic.Id, index) is { Leadership: { IsLeader: true } leadership } replica)
                 {
                     leaderCount++;
-                    FollowPartition(mirror, topic, replica, leadership.Epoch, image.Mirrors.FirstEpochOf(topic.Id, index));
+                    FollowPartition(
+                        mirror, topic, replica, leadership.Epoch, image.Mirrors.FirstEpochOf(topic.Id, index));
                 }
             }
 
@@ -171,7 +181,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         return Math.Max(1, (long)((decimal)limit * localPartitions / totalPartitions));
     }
 
-    private void FollowPartition(MirrorImage mirror, MirroredTopic topic, Replica replica, int leaderEpoch, int firstEpoch)
+    private void FollowPartition(
+        MirrorImage mirror, MirroredTopic topic, Replica replica, int leaderEpoch, int firstEpoch)
     {
         var source = topic.IsFetching ? GetOrCreateSource(mirror) : null;
         var earlier = _partitions.GetValueOrDefault(replica.Id);
@@ -181,7 +192,8 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
             return;
         }
 
-        var partition = new MirroredPartition(replica, leaderEpoch, topic.SourceTopicId, firstEpoch, source, replicas.Time, earlier);
+        var partition = new MirroredPartition(
+            replica, leaderEpoch, topic.SourceTopicId, firstEpoch, source, replicas.Time, earlier);
         earlier?.End();
         _partitions[replica.Id] = partition;
         source?.ScheduleLeaderLookup(partition, TimeSpan.Zero);

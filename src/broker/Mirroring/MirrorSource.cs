@@ -8,11 +8,15 @@ using Milena.Replication;
 
 namespace Milena.Mirroring;
 
-/// <summary>Finds the leaders in one mirror's source cluster, and hands each partition to its leader's fetcher.</summary>
+/// <summary>
+/// Finds the leaders in one mirror's source cluster, and hands each partition to its leader's fetcher.
+/// </summary>
 /// <remarks>A partition comes back here after any failure, and backs off without delaying the others.</remarks>
 internal sealed class MirrorSource : IAsyncDisposable
 {
-    /// <summary>A leader change causes a few failures, which are not reported. This many take about 3 seconds.</summary>
+    /// <summary>
+    /// A leader change causes a few failures, which are not reported. This many take about 3 seconds.
+    /// </summary>
     private const int FailuresBeforeReport = 7;
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(50);
@@ -41,7 +45,8 @@ internal sealed class MirrorSource : IAsyncDisposable
         {
             BytesPerSecond = mirror.Settings.MaxBytesPerSecond ?? ReplicationQuota.Unlimited,
         };
-        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(Logger, error)).Start(RunLeaderLookupLoopAsync, _stopping.Token);
+        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(Logger, error))
+            .Start(RunLeaderLookupLoopAsync, _stopping.Token);
     }
 
     /// <summary>This node's share of the mirror's rate.</summary>
@@ -51,7 +56,8 @@ internal sealed class MirrorSource : IAsyncDisposable
 
     public ILogger Logger { get; }
 
-    public bool MatchesMirror(MirrorImage mirror) => mirror.Settings.Equals(_mirror.Settings) && mirror.SourceClusterId == _mirror.SourceClusterId;
+    public bool MatchesMirror(MirrorImage mirror) =>
+        mirror.Settings.Equals(_mirror.Settings) && mirror.SourceClusterId == _mirror.SourceClusterId;
 
     /// <summary>Takes a partition over, and looks for its leader after a pause.</summary>
     public void ScheduleLeaderLookup(MirroredPartition partition, TimeSpan pause)
@@ -104,7 +110,8 @@ internal sealed class MirrorSource : IAsyncDisposable
         var topic = partition.Replica.TopicPartition.Topic;
         reason += $" To copy the topic again, delete it here and run: milena mirror resume {name} {topic}";
         partition.ReportError(reason);
-        MirroringEvents.Stopped(Logger, partition.Replica.TopicPartition, name, partition.Replica.Log.LogEndOffset, reason);
+        MirroringEvents.Stopped(
+            Logger, partition.Replica.TopicPartition, name, partition.Replica.Log.LogEndOffset, reason);
     }
 
     /// <summary>Reports something that operators should know of a partition that goes on.</summary>
@@ -114,14 +121,19 @@ internal sealed class MirrorSource : IAsyncDisposable
         MirroringEvents.Noticed(Logger, partition.Replica.TopicPartition, _mirror.Name, notice);
     }
 
-    /// <summary>Takes a partition over until its keys are checked. Checks run one after the other, because each may need much memory.</summary>
+    /// <summary>
+    /// Takes a partition over until its keys are checked. Checks run one after the other, because each may need much
+    /// memory.
+    /// </summary>
     public void ScheduleKeyCheck(MirroredPartition partition, ClusterLink cluster)
     {
-        MirroringEvents.ChecksKeys(Logger, partition.Replica.TopicPartition, _mirror.Name, partition.Replica.Log.LogEndOffset);
+        MirroringEvents.ChecksKeys(
+            Logger, partition.Replica.TopicPartition, _mirror.Name, partition.Replica.Log.LogEndOffset);
         lock (_gate)
         {
             var previousCheck = _lastKeyCheck;
-            _lastKeyCheck = SupervisedLoop.Ends(OnCheckFailed).Start(() => RunCheckAsync(previousCheck), _stopping.Token);
+            _lastKeyCheck = SupervisedLoop.Ends(OnCheckFailed)
+                .Start(() => RunCheckAsync(previousCheck), _stopping.Token);
         }
 
         async Task RunCheckAsync(Task previousCheck)
@@ -134,7 +146,9 @@ internal sealed class MirrorSource : IAsyncDisposable
             RetryLater(partition, $"Its keys cannot be compared with the source's: {error.Message}");
     }
 
-    /// <exception cref="InvalidDataException">The response is from another cluster than the one that the mirror was started with.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The response is from another cluster than the one that the mirror was started with.
+    /// </exception>
     public void VerifyClusterId(MetadataResponse response)
     {
         if ((response.ClusterId ?? "") != _mirror.SourceClusterId)
@@ -160,7 +174,8 @@ internal sealed class MirrorSource : IAsyncDisposable
             var due = TakeDuePartitions(out var untilNext);
             if (due.Count == 0)
             {
-                await returned.WaitAsync(untilNext, Time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await returned.WaitAsync(untilNext, Time, _stopping.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 _stopping.Token.ThrowIfCancellationRequested();
                 continue;
             }
@@ -199,10 +214,15 @@ internal sealed class MirrorSource : IAsyncDisposable
         {
             var now = Time.GetTimestamp();
             _waiting.RemoveAll(entry => entry.Partition.IsEnded);
-            List<MirroredPartition> due = [.. _waiting.Where(entry => GetRemainingPause(entry) <= TimeSpan.Zero).Select(entry => entry.Partition)];
+            List<MirroredPartition> due =
+            [
+                .. _waiting.Where(entry => GetRemainingPause(entry) <= TimeSpan.Zero).Select(entry => entry.Partition),
+            ];
             _waiting.RemoveAll(entry => GetRemainingPause(entry) <= TimeSpan.Zero);
             // The extra time lets partitions that failed together share one request.
-            untilNext = _waiting.Count == 0 ? Timeout.InfiniteTimeSpan : _waiting.Min(GetRemainingPause) + (MinBackoff / 5);
+            untilNext = _waiting.Count == 0
+                ? Timeout.InfiniteTimeSpan
+                : _waiting.Min(GetRemainingPause) + (MinBackoff / 5);
             return due;
 
             TimeSpan GetRemainingPause((MirroredPartition Partition, long Since, TimeSpan Pause) entry) =>
@@ -221,7 +241,8 @@ internal sealed class MirrorSource : IAsyncDisposable
                 AllowTopicCreation = false,
                 Logs = _logs,
             }).Cluster;
-        // The client learns the brokers' addresses from this. It keeps no topics: it would ignore leader epochs that have gone back.
+        // The client learns the brokers' addresses from this. It keeps no topics: it would ignore leader epochs that
+        // have gone back.
         await _cluster.RefreshAsync(_stopping.Token).ConfigureAwait(false);
         var topicNames = partitions.Select(partition => partition.Replica.TopicPartition.Topic).Distinct();
         var request = new MetadataRequest
@@ -229,7 +250,8 @@ internal sealed class MirrorSource : IAsyncDisposable
             AllowAutoTopicCreation = false,
             Topics = [.. topicNames.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })],
         };
-        using var response = await _cluster.QueryAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _stopping.Token).ConfigureAwait(false);
+        using var response = await _cluster.QueryAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _stopping.Token)
+            .ConfigureAwait(false);
         VerifyClusterId(response.Message);
         return response.Message;
     }
@@ -245,7 +267,10 @@ internal sealed class MirrorSource : IAsyncDisposable
 
         if (partition.SourceTopicId != Guid.Empty && topic.TopicId != partition.SourceTopicId)
         {
-            RetryLater(partition, "The source's topic was deleted and created again. The new one is not copied into this one.", isLasting: true);
+            RetryLater(
+                partition,
+                "The source's topic was deleted and created again. The new one is not copied into this one.",
+                isLasting: true);
             return;
         }
 

@@ -9,18 +9,31 @@ namespace Milena.Mirroring;
 /// <param name="TopicId">Empty where the source has none.</param>
 internal readonly record struct SourceLeader(int Broker, int LeaderEpoch, Guid TopicId);
 
-/// <summary>One mirrored partition, for as long as this broker leads it in one epoch and nothing about its mirror changes.</summary>
+/// <summary>
+/// One mirrored partition, for as long as this broker leads it in one epoch and nothing about its mirror changes.
+/// </summary>
 /// <remarks>
-/// One owner at a time changes it: its <see cref="MirrorSource"/> while it waits, then a <see cref="SourceFetcher"/> or a
-/// <see cref="DeletedKeyCheck"/>. Any thread may ask for <see cref="GetProgress"/>.
+/// One owner at a time changes it: its <see cref="MirrorSource"/> while it waits, then a <see cref="SourceFetcher"/> or
+/// a <see cref="DeletedKeyCheck"/>. Any thread may ask for <see cref="GetProgress"/>.
 /// </remarks>
-/// <param name="firstEpoch">Batches with an earlier leader epoch were here before the topic was handed back to the source.</param>
+/// <param name="firstEpoch">
+/// Batches with an earlier leader epoch were here before the topic was handed back to the source.
+/// </param>
 /// <param name="source">Null while the topic is paused or sealed.</param>
 /// <param name="earlier">What this one replaces in the same leadership; null at first.</param>
 internal sealed class MirroredPartition(
-    Replica replica, int leaderEpoch, Guid sourceTopicId, int firstEpoch, MirrorSource? source, TimeProvider time, MirroredPartition? earlier)
+    Replica replica,
+    int leaderEpoch,
+    Guid sourceTopicId,
+    int firstEpoch,
+    MirrorSource? source,
+    TimeProvider time,
+    MirroredPartition? earlier)
 {
-    /// <summary>How far the leader may run ahead of its in-sync followers. Without a bound, a fast source would push them out of the ISR.</summary>
+    /// <summary>
+    /// How far the leader may run ahead of its in-sync followers. Without a bound, a fast source would push them out of
+    /// the ISR.
+    /// </summary>
     private const int MaxUncommittedBytes = 32 << 20;
 
     private readonly Queue<(long End, int Bytes)> _uncommitted = new();
@@ -32,7 +45,8 @@ internal sealed class MirroredPartition(
     /// <param name="CompleteAt">
     /// The end offset at which the log holds the records that replace those that compaction at the source has removed.
     /// </param>
-    private sealed record Report(long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error, string? Notice = null, long CompleteAt = 0)
+    private sealed record Report(
+        long SourceEnd, long? HeardAt, long? CaughtUpAt, string? Error, string? Notice = null, long CompleteAt = 0)
     {
         /// <summary>The source's end in its first response to this leader.</summary>
         public long? FirstSourceEnd { get; init; }
@@ -54,7 +68,10 @@ internal sealed class MirroredPartition(
 
     public SourceLeader Leader { get; private set; }
 
-    /// <summary>The log end offset up to which the log is known to continue in that of <see cref="Leader"/>; -1 before the check.</summary>
+    /// <summary>
+    /// The log end offset up to which the log is known to continue in that of <see cref="Leader"/>; -1 before the
+    /// check.
+    /// </summary>
     public long VerifiedEnd { get; set; } = -1;
 
     /// <summary>The log end offset at which a <see cref="DeletedKeyCheck"/> last passed; -1 for none.</summary>
@@ -69,17 +86,26 @@ internal sealed class MirroredPartition(
     /// <summary>Responses in a row in which the source's log ended before this one.</summary>
     public int ShortResponses { get; set; }
 
-    /// <summary>The timestamp of the last response with records. Partitions that have waited longest are asked for first.</summary>
+    /// <summary>
+    /// The timestamp of the last response with records. Partitions that have waited longest are asked for first.
+    /// </summary>
     public long ServedAt { get; private set; }
 
-    /// <summary>Since that timestamp and for that long, the source cannot have removed a tombstone that this log needs; null if unknown.</summary>
-    /// <remarks>Unknown after a pause, in which the source may have lowered its <c>delete.retention.ms</c> unseen.</remarks>
-    public (long At, TimeSpan For)? KeysAreSafe { get; set; } = InheritKeySafety(earlier, isFetching: source is not null);
+    /// <summary>
+    /// Since that timestamp and for that long, the source cannot have removed a tombstone that this log needs; null if
+    /// unknown.
+    /// </summary>
+    /// <remarks>
+    /// Unknown after a pause, in which the source may have lowered its <c>delete.retention.ms</c> unseen.
+    /// </remarks>
+    public (long At, TimeSpan For)? KeysAreSafe { get; set; } = InheritKeySafety(
+        earlier, isFetching: source is not null);
 
     public bool MayHaveMissedTombstones => KeysAreSafe is not { } safe || time.GetElapsedTime(safe.At) >= safe.For;
 
     public TimeSpan DeleteRetention =>
-        TimeSpan.FromMilliseconds(Math.Min(replica.Log.Settings.DeleteRetentionMs, (long)TimeSpan.MaxValue.TotalMilliseconds / 2));
+        TimeSpan.FromMilliseconds(
+            Math.Min(replica.Log.Settings.DeleteRetentionMs, (long)TimeSpan.MaxValue.TotalMilliseconds / 2));
 
     public void End() => _isEnded = true;
 
@@ -94,8 +120,11 @@ internal sealed class MirroredPartition(
 
     public void SetNotice(string notice) => _report = _report with { Notice = notice };
 
-    /// <summary>Call it before batches with gaps are appended, so that no report has their end without the notice.</summary>
-    public void RecordCompaction(long sourceEnd) => _report = _report with { SourceEnd = sourceEnd, CompleteAt = sourceEnd };
+    /// <summary>
+    /// Call it before batches with gaps are appended, so that no report has their end without the notice.
+    /// </summary>
+    public void RecordCompaction(long sourceEnd) =>
+        _report = _report with { SourceEnd = sourceEnd, CompleteAt = sourceEnd };
 
     public bool IsWaitingForFollowers()
     {
@@ -123,7 +152,8 @@ internal sealed class MirroredPartition(
             _uncommittedBytes += bytes;
         }
 
-        // A busy source is always a little ahead. Reaching its earlier end counts as having been caught up at that time.
+        // A busy source is always a little ahead. Reaching its earlier end counts as having been caught up at that
+        // time.
         var isCaughtUp = end >= sourceEnd;
         if (isCaughtUp || _catchUpTarget is null)
         {
@@ -139,12 +169,20 @@ internal sealed class MirroredPartition(
         }
 
         var firstSourceEnd = _report.FirstSourceEnd ?? sourceEnd;
-        _report = _report with { SourceEnd = sourceEnd, FirstSourceEnd = firstSourceEnd, HeardAt = receivedAt, CaughtUpAt = caughtUpAt, Error = null };
+        _report = _report with
+        {
+            SourceEnd = sourceEnd,
+            FirstSourceEnd = firstSourceEnd,
+            HeardAt = receivedAt,
+            CaughtUpAt = caughtUpAt,
+            Error = null,
+        };
     }
 
     public PartitionProgress GetProgress()
     {
-        // In this order, the high watermark is at least the sealed end, and includes the marker of a transaction that no longer shows as open.
+        // In this order, the high watermark is at least the sealed end, and includes the marker of a transaction that
+        // no longer shows as open.
         var sealedEpoch = replica.SealedEpoch;
         var hasOpenTransaction = replica.Log.FirstUnstableOffset is not null;
         var end = replica.HighWatermark;
@@ -153,7 +191,9 @@ internal sealed class MirroredPartition(
         // Positions are released once a leader has caught up, so the followers must have those records too.
         var isFirstEndCommitted = report.FirstSourceEnd is { } firstSourceEnd && end >= firstSourceEnd;
         var caughtUpAgo = isFirstEndCommitted ? GetTimeSince(report.CaughtUpAt) : null;
-        return new PartitionProgress(report.SourceEnd, end, hasOpenTransaction, GetTimeSince(report.HeardAt), caughtUpAgo, report.Error, sealedEpoch)
+        return new PartitionProgress(
+            report.SourceEnd, end, hasOpenTransaction, GetTimeSince(report.HeardAt), caughtUpAgo, report.Error,
+            sealedEpoch)
         {
             Notice = end < report.CompleteAt ? MirrorNotices.Compacted : report.Notice,
         };

@@ -6,7 +6,10 @@ using Milena.Wire;
 
 namespace Milena.Mirroring;
 
-/// <summary>Reads from one broker of the source as a consumer without a group does, within the mirror's rate. One request at a time.</summary>
+/// <summary>
+/// Reads from one broker of the source as a consumer without a group does, within the mirror's rate. One request at a
+/// time.
+/// </summary>
 internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster, int broker, ConnectionUse use)
 {
     private const int MinFetchLimit = 64 << 10;
@@ -15,7 +18,10 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     private const int MaxPartitionBytes = 4 << 20;
     private const long EarliestTimestamp = -2;
 
-    /// <summary>Responses grow while they take less than this, and shrink otherwise, so that none reaches the timeout on a slow link.</summary>
+    /// <summary>
+    /// Responses grow while they take less than this, and shrink otherwise, so that none reaches the timeout on a slow
+    /// link.
+    /// </summary>
     private static readonly TimeSpan SlowResponse = TimeSpan.FromSeconds(3);
 
     private readonly LinkCompression _compression = new(source.Time);
@@ -36,9 +42,13 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         _throttle = TimeSpan.Zero;
     }
 
-    /// <param name="wanted">In the order in which the source fills its response. Only the first with records may exceed the limits.</param>
+    /// <param name="wanted">
+    /// In the order in which the source fills its response. Only the first with records may exceed the limits.
+    /// </param>
     public async Task<Answer<FetchResponse>> FetchAsync(
-        IEnumerable<(MirroredPartition Partition, long Offset)> wanted, TimeSpan maxWait, CancellationToken cancellation)
+        IEnumerable<(MirroredPartition Partition, long Offset)> wanted,
+        TimeSpan maxWait,
+        CancellationToken cancellation)
     {
         var request = CreateFetchRequest(wanted, maxWait);
         var startedAt = source.Time.GetTimestamp();
@@ -60,10 +70,16 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         return response;
     }
 
-    private FetchRequest CreateFetchRequest(IEnumerable<(MirroredPartition Partition, long Offset)> wanted, TimeSpan maxWait)
+    private FetchRequest CreateFetchRequest(
+        IEnumerable<(MirroredPartition Partition, long Offset)> wanted, TimeSpan maxWait)
     {
         var limit = (int)Math.Clamp(source.Quota.BytesPerSecond / 4, 1, _fetchLimit);
-        var request = new FetchRequest { MaxWaitMs = (int)maxWait.TotalMilliseconds, MinBytes = 1, MaxBytes = SubtractHeadroom(limit) };
+        var request = new FetchRequest
+        {
+            MaxWaitMs = (int)maxWait.TotalMilliseconds,
+            MinBytes = 1,
+            MaxBytes = SubtractHeadroom(limit),
+        };
         foreach (var (partition, offset) in wanted)
         {
             var name = partition.Replica.TopicPartition;
@@ -108,13 +124,17 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
             TimeoutMs = (int)cluster.Options.RequestTimeout.TotalMilliseconds / 2,
             Topics = [.. byTopic.Select(CreateListOffsetsTopic)],
         };
-        using var response = await SendRequestAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, cancellation).ConfigureAwait(false);
+        using var response = await SendRequestAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, cancellation)
+            .ConfigureAwait(false);
         return response.Message.Topics
-            .SelectMany(topic => topic.Partitions.Select(partition => (Name: new TopicPartition(topic.Name, partition.PartitionIndex), partition)))
+            .SelectMany(
+                topic => topic.Partitions.Select(
+                    partition => (Name: new TopicPartition(topic.Name, partition.PartitionIndex), partition)))
             .ToLookup(found => found.Name, found => found.partition);
     }
 
-    private static ListOffsetsRequest.ListOffsetsTopic CreateListOffsetsTopic(IGrouping<string, MirroredPartition> topic)
+    private static ListOffsetsRequest.ListOffsetsTopic CreateListOffsetsTopic(
+        IGrouping<string, MirroredPartition> topic)
     {
         var partitions = topic.Select(partition => new ListOffsetsRequest.ListOffsetsPartition
         {
@@ -138,22 +158,29 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
 
     private async Task<Answer<FetchResponse>> FetchAsync(FetchRequest request, CancellationToken cancellation)
     {
-        if (!_compression.IsOn || _connection is not WireConnection wire || !wire.Versions.TryFind(ApiKey.FetchCompressed, out _))
+        if (!_compression.IsOn
+            || _connection is not WireConnection wire
+            || !wire.Versions.TryFind(ApiKey.FetchCompressed, out _))
         {
             return await SendRequestAsync<FetchResponse>(ApiKey.Fetch, request, cancellation).ConfigureAwait(false);
         }
 
         var version = wire.VersionOf(ApiKey.Fetch);
-        using var packed = await SendRequestAsync<FetchCompressedResponse>(ApiKey.FetchCompressed, LinkCompression.Pack(request, version), cancellation)
+        using var packed = await SendRequestAsync<FetchCompressedResponse>(
+            ApiKey.FetchCompressed, LinkCompression.Pack(request, version), cancellation)
             .ConfigureAwait(false);
         return _compression.Unpack(packed.Message, version);
     }
 
-    /// <summary>Buffers come in powers of two. This leaves space for the rest of the response, which would else double its buffer.</summary>
+    /// <summary>
+    /// Buffers come in powers of two. This leaves space for the rest of the response, which would else double its
+    /// buffer.
+    /// </summary>
     private static int SubtractHeadroom(int bytes) => bytes - (bytes / 64);
 
     /// <remarks>A lost connection is not replaced silently: the broker may have restarted with fewer records.</remarks>
-    private async Task<Answer<T>> SendRequestAsync<T>(ApiKey key, IRequestMessage request, CancellationToken cancellation)
+    private async Task<Answer<T>> SendRequestAsync<T>(
+        ApiKey key, IRequestMessage request, CancellationToken cancellation)
         where T : IResponseMessage
     {
         var timeout = cluster.Options.RequestTimeout;
@@ -161,7 +188,8 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         {
             _connection = await cluster.ConnectAsync(broker, use, cancellation).ConfigureAwait(false);
             var clusterIdRequest = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
-            using var response = await _connection.AskAsync<MetadataResponse>(ApiKey.Metadata, clusterIdRequest, timeout, cancellation).ConfigureAwait(false);
+            using var response = await _connection.AskAsync<MetadataResponse>(
+                ApiKey.Metadata, clusterIdRequest, timeout, cancellation).ConfigureAwait(false);
             source.VerifyClusterId(response.Message);
         }
 

@@ -19,7 +19,10 @@ internal sealed class SourceFetcher : IAsyncDisposable
     /// <summary>A new leader at the source may need a moment until it serves all of its log.</summary>
     private const int ShortResponsesBeforeStop = 5;
 
-    /// <summary>The source responds as soon as it has a record. This only delays a partition that is added, and a move of the log start.</summary>
+    /// <summary>
+    /// The source responds as soon as it has a record. This only delays a partition that is added, and a move of the
+    /// log start.
+    /// </summary>
     private static readonly TimeSpan LongPoll = TimeSpan.FromMilliseconds(400);
 
     /// <summary>How soon partitions that wait for their followers are looked at again.</summary>
@@ -42,12 +45,15 @@ internal sealed class SourceFetcher : IAsyncDisposable
         _cluster = cluster;
         _broker = broker;
         _connection = new SourceConnection(source, cluster, broker, ConnectionUse.Fetching);
-        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(source.Logger, error)).Start(RunFetchLoopAsync, _stopping.Token);
+        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(source.Logger, error))
+            .Start(RunFetchLoopAsync, _stopping.Token);
     }
 
     /// <summary>One partition's part of a fetch.</summary>
     /// <param name="End">The log end offset here.</param>
-    /// <param name="Offset">Below <paramref name="End"/> to get the last batch once more, above it if the source starts later.</param>
+    /// <param name="Offset">
+    /// Below <paramref name="End"/> to get the last batch once more, above it if the source starts later.
+    /// </param>
     private sealed record PartitionRequest(MirroredPartition Partition, long End, long Offset);
 
     public void Add(MirroredPartition partition)
@@ -108,7 +114,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
                 await _connection.CloseAsync().ConfigureAwait(false);
                 foreach (var partition in GetActivePartitions())
                 {
-                    _source.RetryLater(ReleasePartition(partition), $"Broker {_broker} of the source cannot be read: {e.Message}");
+                    _source.RetryLater(
+                        ReleasePartition(partition), $"Broker {_broker} of the source cannot be read: {e.Message}");
                 }
 
                 if (!Errors.IsLostConnection(e) && e is not NotSupportedException)
@@ -122,7 +129,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
     private bool CheckWaitingForFollowers(MirroredPartition partition)
     {
         var isWaiting = partition.IsWaitingForFollowers();
-        if (isWaiting && partition.GetProgress() is { Error: null } progress && progress.HeardAgo > SlowFollowersThreshold)
+        if (isWaiting
+            && partition.GetProgress() is { Error: null } progress
+            && progress.HeardAgo > SlowFollowersThreshold)
         {
             _source.ReportBlocked(partition, "The partition's followers here do not confirm its records.");
         }
@@ -186,7 +195,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
         var appends = new List<Task>();
         var outOfRange = new List<PartitionRequest>();
         var fetchOffsets = requests.Select(fetch => (fetch.Partition, fetch.Offset));
-        using (var response = await _connection.FetchAsync(fetchOffsets, maxWait, _stopping.Token).ConfigureAwait(false))
+        using (var response =
+            await _connection.FetchAsync(fetchOffsets, maxWait, _stopping.Token).ConfigureAwait(false))
         {
             var receivedAt = _source.Time.GetTimestamp();
             foreach (var topic in response.Message.Responses)
@@ -220,7 +230,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (outOfRange.Count > 0)
         {
-            var starts = await _connection.ListStartOffsetsAsync(outOfRange.Select(fetch => fetch.Partition), _stopping.Token)
+            var starts = await _connection.ListStartOffsetsAsync(
+                outOfRange.Select(fetch => fetch.Partition), _stopping.Token)
                 .ConfigureAwait(false);
             foreach (var request in outOfRange)
             {
@@ -229,13 +240,15 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
     }
 
-    private void HandleOffsetOutOfRange(PartitionRequest request, ListOffsetsResponse.ListOffsetsPartitionResponse? start)
+    private void HandleOffsetOutOfRange(
+        PartitionRequest request, ListOffsetsResponse.ListOffsetsPartitionResponse? start)
     {
         var partition = request.Partition;
         var end = request.End;
         if (start is not { ErrorCode: ErrorCode.None })
         {
-            _source.RetryAfterSourceError(ReleasePartition(partition), start?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
+            _source.RetryAfterSourceError(
+                ReleasePartition(partition), start?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
             return;
         }
 
@@ -259,7 +272,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
         else
         {
-            _source.StopFollowing(ReleasePartition(partition), $"The source has lost records that are here: its log ends before offset {end}.");
+            _source.StopFollowing(
+                ReleasePartition(partition),
+                $"The source has lost records that are here: its log ends before offset {end}.");
         }
     }
 
@@ -273,7 +288,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
         return sourceStart > Math.Max(request.End, request.Offset);
     }
 
-    private async Task AppendOrRetryLaterAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
+    private async Task AppendOrRetryLaterAsync(
+        PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
     {
         try
         {
@@ -285,7 +301,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
     }
 
-    private async Task VerifyAndAppendBatchesAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
+    private async Task VerifyAndAppendBatchesAsync(
+        PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
     {
         var partition = request.Partition;
         var end = request.End;
@@ -329,7 +346,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
         {
             if (first.NextOffset != end || !Histories.Agree(log, bytes.Span[..first.SizeInBytes], partition.FirstEpoch))
             {
-                _source.StopFollowing(ReleasePartition(partition), $"The source has lost records that are here: it has others up to offset {end - 1}.");
+                _source.StopFollowing(
+                    ReleasePartition(partition),
+                    $"The source has lost records that are here: it has others up to offset {end - 1}.");
                 return;
             }
 
@@ -371,12 +390,16 @@ internal sealed class SourceFetcher : IAsyncDisposable
         var lacksLastBatch = request.Offset < end && startsAfterLocalLog && partition.CheckedEnd != end;
         // The gap shows compaction, whatever cleanup.policy says here: settings arrive later than records.
         // A tiered log is never compacted.
-        var mayLackTombstones = batches.HasGaps && !log.Settings.RemoteStorageEnable && partition.MayHaveMissedTombstones;
+        var mayLackTombstones = batches.HasGaps
+            && !log.Settings.RemoteStorageEnable
+            && partition.MayHaveMissedTombstones;
         var hasLocalRecords = log.LogStartOffset < end;
         return hasLocalRecords && (lacksLastBatch || mayLackTombstones);
     }
 
-    /// <summary>Lets the log begin at the source's start. It drops only records that the source has deleted too.</summary>
+    /// <summary>
+    /// Lets the log begin at the source's start. It drops only records that the source has deleted too.
+    /// </summary>
     /// <returns>False if the partition is given back.</returns>
     private async Task<bool> TryRestartLogAtAsync(MirroredPartition partition, long end, long start)
     {
@@ -388,7 +411,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
             return false;
         }
 
-        var hasBegun = await TrySendToReplicaAsync(partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, start, reply) { EndOffset = end })
+        var hasBegun = await TrySendToReplicaAsync(
+            partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, start, reply) { EndOffset = end })
             .ConfigureAwait(false);
         if (hasBegun && end > 0)
         {
@@ -399,19 +423,23 @@ internal sealed class SourceFetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// The response lacks the batch that shows how the source's log joins this one. Either other partitions have filled it, or the source's high
-    /// watermark is below the end here: a new leader there raises it soon, and one that has lost the batch shows that with its next record.
+    /// The response lacks the batch that shows how the source's log joins this one. Either other partitions have filled
+    /// it, or the source's high watermark is below the end here: a new leader there raises it soon, and one that has
+    /// lost the batch shows that with its next record.
     /// </summary>
     private void HandleMissingFirstBatch(PartitionRequest request, long sourceEnd)
     {
         if (sourceEnd < request.End)
         {
-            _source.RetryLater(ReleasePartition(request.Partition), $"The source ends at offset {sourceEnd}, before the records here do, at {request.End}.");
+            _source.RetryLater(
+                ReleasePartition(request.Partition),
+                $"The source ends at offset {sourceEnd}, before the records here do, at {request.End}.");
         }
     }
 
     /// <returns>False if the replica has refused. The partition is given back then.</returns>
-    private async Task<bool> TrySendToReplicaAsync(MirroredPartition partition, Func<TaskCompletionSource<AppendOutcome>, object> createMessage)
+    private async Task<bool> TrySendToReplicaAsync(
+        MirroredPartition partition, Func<TaskCompletionSource<AppendOutcome>, object> createMessage)
     {
         var reply = new TaskCompletionSource<AppendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         partition.Replica.Actor.Tell(createMessage(reply), ActorRefs.NoSender);
@@ -424,7 +452,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (outcome.Error != ErrorCode.None)
         {
-            _source.RetryLater(ReleasePartition(partition), outcome.Message ?? $"The replica here responds with {outcome.Error}.");
+            _source.RetryLater(
+                ReleasePartition(partition), outcome.Message ?? $"The replica here responds with {outcome.Error}.");
         }
 
         return outcome.Error == ErrorCode.None;

@@ -6,10 +6,12 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Network;
 
 /// <summary>
-/// Applies the setting <c>max.connections.per.ip.overrides</c>, a comma-separated list of <c>HOST:COUNT</c>, to a connection quota.
+/// Applies the setting <c>max.connections.per.ip.overrides</c>, a comma-separated list of <c>HOST:COUNT</c>, to a
+/// connection quota.
 /// </summary>
 /// <remarks>
-/// IP addresses take effect at once. Host names are resolved when the setting changes; a name that does not resolve is logged and ignored.
+/// IP addresses take effect at once. Host names are resolved when the setting changes; a name that does not resolve is
+/// logged and ignored.
 /// </remarks>
 public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
 {
@@ -32,7 +34,12 @@ public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
         {
             // An IPv6 address has colons of its own.
             var colon = pair.LastIndexOf(':');
-            if (colon <= 0 || !int.TryParse(pair.AsSpan(colon + 1), NumberStyles.AllowLeadingWhite, CultureInfo.InvariantCulture, out var limit))
+            if (colon <= 0
+                || !int.TryParse(
+                    pair.AsSpan(colon + 1),
+                    NumberStyles.AllowLeadingWhite,
+                    CultureInfo.InvariantCulture,
+                    out var limit))
             {
                 NetworkLog.NoLimit(_log, pair, "it is not HOST:COUNT");
             }

@@ -2,10 +2,13 @@ using Milena.Platform;
 
 namespace Milena.Network;
 
-/// <summary>Memory that many requests share. A request acquires it in steps as its bytes arrive, and waits in FIFO order when none is left.</summary>
+/// <summary>
+/// Memory that many requests share. A request acquires it in steps as its bytes arrive, and waits in FIFO order when
+/// none is left.
+/// </summary>
 /// <remarks>
-/// Partly received requests go before new ones. If they held all memory, none could ever finish, so one of them at a time may exceed the capacity.
-/// Memory in use is therefore at most the capacity plus one request.
+/// Partly received requests go before new ones. If they held all memory, none could ever finish, so one of them at a
+/// time may exceed the capacity. Memory in use is therefore at most the capacity plus one request.
 /// </remarks>
 public sealed class ByteBudget(long capacity)
 {
@@ -56,7 +59,10 @@ public sealed class ByteBudget(long capacity)
         }
     }
 
-    /// <summary>Completes once the bytes are granted to a request that holds none yet. They are given back with <see cref="Release"/>.</summary>
+    /// <summary>
+    /// Completes once the bytes are granted to a request that holds none yet. They are given back with
+    /// <see cref="Release"/>.
+    /// </summary>
     public ValueTask AcquireAsync(long bytes)
     {
         lock (_gate)
@@ -76,7 +82,8 @@ public sealed class ByteBudget(long capacity)
 
     /// <summary>Completes once more bytes are granted to a partly received request.</summary>
     /// <returns>
-    /// True if this request is now the one that may exceed the capacity. It then uses <see cref="Take"/>, and passes true to <see cref="Release"/>.
+    /// True if this request is now the one that may exceed the capacity. It then uses <see cref="Take"/>, and passes
+    /// true to <see cref="Release"/>.
     /// </returns>
     public ValueTask<bool> AcquireMoreAsync(long bytes)
     {

@@ -10,7 +10,8 @@ namespace Milena.Network;
 internal sealed class ClientSocket : IClientSocket
 {
     /// <summary>
-    /// The limit for one send call. Progress shows only when a call completes, so a larger send would make a slow client look blocked.
+    /// The limit for one send call. Progress shows only when a call completes, so a larger send would make a slow
+    /// client look blocked.
     /// </summary>
     private const int MaxSendBytes = 256 * 1024;
 
@@ -42,7 +43,8 @@ internal sealed class ClientSocket : IClientSocket
     }
 
     /// <summary>The canonical text of an address: IPv4 looks the same over an IPv4 or a dual-mode socket.</summary>
-    public static string FormatAddress(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
+    public static string FormatAddress(IPAddress address) =>
+        (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 
     public string RemoteAddress { get; }
 
@@ -61,7 +63,8 @@ internal sealed class ClientSocket : IClientSocket
     public int Available => _socket.Available;
 
     public ValueTask<int> ReceiveAsync(Memory<byte> destination) =>
-        _loopSocket?.ReceiveAsync(destination) ?? _socket.ReceiveAsync(destination, SocketFlags.None, CancellationToken.None);
+        _loopSocket?.ReceiveAsync(destination)
+        ?? _socket.ReceiveAsync(destination, SocketFlags.None, CancellationToken.None);
 
     public async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, bool more)
     {
@@ -73,7 +76,8 @@ internal sealed class ClientSocket : IClientSocket
         while (!bytes.IsEmpty)
         {
             var part = bytes[..Math.Min(bytes.Length, MaxSendBytes)];
-            var sending = _loopSocket?.SendAsync(part) ?? _socket.SendAsync(part, SocketFlags.None, CancellationToken.None);
+            var sending = _loopSocket?.SendAsync(part)
+                ?? _socket.SendAsync(part, SocketFlags.None, CancellationToken.None);
             var sentBytes = sending.IsCompletedSuccessfully ? sending.Result : await AwaitBlockedSendAsync(sending);
             bytes = bytes[sentBytes..];
         }
@@ -124,7 +128,8 @@ internal sealed class ClientSocket : IClientSocket
         }
     }
 
-    // TCP_CORK holds back partial packets. Waking the client for a response's first bytes and again for its last costs more than the bytes do.
+    // TCP_CORK holds back partial packets. Waking the client for a response's first bytes and again for its last costs
+    // more than the bytes do.
     private void SetTcpCork(bool corked)
     {
         if (corked != _isCorked && CanSendFiles)

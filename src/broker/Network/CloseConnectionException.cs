@@ -1,4 +1,6 @@
 namespace Milena.Network;
 
-/// <summary>Rejects a request by closing its connection, as is needed for a produce request with acks=0. Not a bug.</summary>
+/// <summary>
+/// Rejects a request by closing its connection, as is needed for a produce request with acks=0. Not a bug.
+/// </summary>
 public sealed class CloseConnectionException(string reason) : Exception(reason);

@@ -2,10 +2,16 @@ using Milena.Platform;
 
 namespace Milena.Network;
 
-/// <summary>Enforces the connection limits across all listeners: in total, per address, and new connections per second.</summary>
-/// <remarks>On a listener that only brokers use, only the limits per address apply: a storm of clients must not cut off followers.</remarks>
+/// <summary>
+/// Enforces the connection limits across all listeners: in total, per address, and new connections per second.
+/// </summary>
+/// <remarks>
+/// On a listener that only brokers use, only the limits per address apply: a storm of clients must not cut off
+/// followers.
+/// </remarks>
 /// <param name="takeOfAddress">
-/// Counts a new connection from an address and returns how long the address must wait; null if addresses have no quotas.
+/// Counts a new connection from an address and returns how long the address must wait; null if addresses have no
+/// quotas.
 /// </param>
 public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? takeOfAddress = null)
 {

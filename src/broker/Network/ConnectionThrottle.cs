@@ -1,17 +1,24 @@
 namespace Milena.Network;
 
-/// <summary>How long the requests of a connection must wait because its client exceeds a quota. Uses monotonic time. Thread-safe.</summary>
+/// <summary>
+/// How long the requests of a connection must wait because its client exceeds a quota. Uses monotonic time.
+/// Thread-safe.
+/// </summary>
 public sealed class ConnectionThrottle(TimeProvider time)
 {
     private readonly Lock _gate = new();
 
-    // The timestamps at which the pauses end, by API key. Null for most connections, which then take no lock and read no clock.
+    // The timestamps at which the pauses end, by API key. Null for most connections, which then take no lock and read
+    // no clock.
     private volatile Dictionary<short, long>? _pauseEnds;
 
     /// <summary>False until the first pause.</summary>
     public bool WasPaused => _pauseEnds is not null;
 
-    /// <summary>Starts a pause, unless a longer one is running. It holds even if the client ignores the throttle time in its response.</summary>
+    /// <summary>
+    /// Starts a pause, unless a longer one is running. It holds even if the client ignores the throttle time in its
+    /// response.
+    /// </summary>
     /// <param name="apiKey">The API of the request that has exceeded the quota.</param>
     public void Pause(short apiKey, TimeSpan duration)
     {
@@ -28,7 +35,9 @@ public sealed class ConnectionThrottle(TimeProvider time)
         }
     }
 
-    /// <summary>The rest of the pause, rounded up to the milliseconds that timers count; zero if there is none.</summary>
+    /// <summary>
+    /// The rest of the pause, rounded up to the milliseconds that timers count; zero if there is none.
+    /// </summary>
     /// <param name="apiKey">Null for the longest pause of all APIs.</param>
     public TimeSpan GetTimeLeft(short? apiKey = null)
     {

@@ -11,17 +11,21 @@ public interface IRequestDispatcher
     bool Serves(short apiKey, short apiVersion);
 
     /// <summary>
-    /// Whether a request may start while earlier requests of its connection, all with the earlier key, are pending. Otherwise it waits.
+    /// Whether a request may start while earlier requests of its connection, all with the earlier key, are pending.
+    /// Otherwise it waits.
     /// </summary>
     bool MayOverlap(short earlierApiKey, short laterApiKey);
 
     /// <summary>
-    /// Handles one request. Everything up to the first incomplete await runs before the connection's next request starts, so a handler of overlapping
-    /// requests must fix their order there. Returns null for a request that has no response.
+    /// Handles one request. Everything up to the first incomplete await runs before the connection's next request
+    /// starts, so a handler of overlapping requests must fix their order there. Returns null for a request that has no
+    /// response.
     /// </summary>
     ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request);
 
-    /// <summary>The response, in version 0, to an ApiVersions request of a version that is not served (KIP-511).</summary>
+    /// <summary>
+    /// The response, in version 0, to an ApiVersions request of a version that is not served (KIP-511).
+    /// </summary>
     IResponseMessage UnsupportedApiVersions();
 }
 
@@ -33,20 +37,30 @@ public interface IRequestMeter
 }
 
 /// <summary>
-/// The context of one request. The buffer that its byte fields point into is held until the response is sent or the handler releases it.
+/// The context of one request. The buffer that its byte fields point into is held until the response is sent or the
+/// handler releases it.
 /// </summary>
 public sealed class RequestContext
 {
     private readonly RequestFrame? _frame;
     private int _released;
 
-    /// <summary>A request that came some other way than over a connection: its bytes are not counted against shared memory.</summary>
-    public RequestContext(ClientConnection connection, short apiKey, short apiVersion, int correlationId, string? clientId)
+    /// <summary>
+    /// A request that came some other way than over a connection: its bytes are not counted against shared memory.
+    /// </summary>
+    public RequestContext(
+        ClientConnection connection, short apiKey, short apiVersion, int correlationId, string? clientId)
         : this(connection, apiKey, apiVersion, correlationId, clientId, null)
     {
     }
 
-    internal RequestContext(ClientConnection connection, short apiKey, short apiVersion, int correlationId, string? clientId, RequestFrame? frame)
+    internal RequestContext(
+        ClientConnection connection,
+        short apiKey,
+        short apiVersion,
+        int correlationId,
+        string? clientId,
+        RequestFrame? frame)
     {
         Connection = connection;
         ApiKey = apiKey;
@@ -62,34 +76,50 @@ public sealed class RequestContext
     public int CorrelationId { get; }
     public string? ClientId { get; }
 
-    /// <summary>The size of the encoded request; null if it came as an object. Valid until <see cref="ReleaseBytes"/>.</summary>
+    /// <summary>
+    /// The size of the encoded request; null if it came as an object. Valid until <see cref="ReleaseBytes"/>.
+    /// </summary>
     public int? RequestBytes => _frame?.Bytes.Length;
 
     /// <summary>Decides what the client may do. Set by the dispatcher, before any handler sees the request.</summary>
     public IAuthorizer? Authorizer { get; set; }
 
-    /// <summary>Records the authorization results. Set with <see cref="Authorizer"/>; null if auditing is off.</summary>
+    /// <summary>
+    /// Records the authorization results. Set with <see cref="Authorizer"/>; null if auditing is off.
+    /// </summary>
     public AuditTrail? Audit { get; set; }
 
     /// <summary>The request itself, for the names in audit events. Set with <see cref="Audit"/>.</summary>
     public IRequestMessage? Message { get; set; }
 
-    /// <summary>The checks already audited for this request, so that each is audited once and not per partition. Null before the first.</summary>
+    /// <summary>
+    /// The checks already audited for this request, so that each is audited once and not per partition. Null before the
+    /// first.
+    /// </summary>
     public HashSet<(Operation, Resource)>? Audited { get; set; }
 
     /// <summary>
-    /// Called when a service on a node lacks a permission; returns whether it is time to report this rejection again. Set with
-    /// <see cref="Authorizer"/>.
+    /// Called when a service on a node lacks a permission; returns whether it is time to report this rejection again.
+    /// Set with <see cref="Authorizer"/>.
     /// </summary>
     public Func<Principal, Operation, Resource, bool>? ServiceRefused { get; set; }
 
-    /// <summary>Why the connection closes after this request's response; null if it stays open. Must be set before the response completes.</summary>
+    /// <summary>
+    /// Why the connection closes after this request's response; null if it stays open. Must be set before the response
+    /// completes.
+    /// </summary>
     public string? CloseReason { get; set; }
 
-    /// <summary>Set by the dispatcher. If the request has <see cref="ReceivedAt"/>, its connection calls the meter after the response.</summary>
+    /// <summary>
+    /// Set by the dispatcher. If the request has <see cref="ReceivedAt"/>, its connection calls the meter after the
+    /// response.
+    /// </summary>
     public IRequestMeter? Meter { get; set; }
 
-    /// <summary>When the request's last byte arrived; 0 if it came without a socket. All timestamps are of the connection's clock.</summary>
+    /// <summary>
+    /// When the request's last byte arrived; 0 if it came without a socket. All timestamps are of the connection's
+    /// clock.
+    /// </summary>
     public long ReceivedAt { get; internal set; }
 
     /// <summary>When the handler was called.</summary>
@@ -111,8 +141,8 @@ public sealed class RequestContext
     public IDisposable? HoldBytes() => _frame?.Hold();
 
     /// <summary>
-    /// Releases the request's buffer; its byte fields must not be read afterwards. A handler that waits long should call this, because other requests
-    /// may be waiting for the memory.
+    /// Releases the request's buffer; its byte fields must not be read afterwards. A handler that waits long should
+    /// call this, because other requests may be waiting for the memory.
     /// </summary>
     public void ReleaseBytes()
     {
@@ -161,7 +191,8 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     }
 
     /// <summary>
-    /// The address that access rules are checked against: the connection's, or that of the user on whose behalf a node's service acts.
+    /// The address that access rules are checked against: the connection's, or that of the user on whose behalf a
+    /// node's service acts.
     /// </summary>
     public string Host
     {
@@ -175,7 +206,9 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     /// <summary>Cancelled when the connection closes, so that handlers can stop waiting.</summary>
     public CancellationToken Closed { get; } = closed;
 
-    /// <summary>Name and version of the client library as it gave them in ApiVersions (KIP-511), or "unknown".</summary>
+    /// <summary>
+    /// Name and version of the client library as it gave them in ApiVersions (KIP-511), or "unknown".
+    /// </summary>
     public string SoftwareName { get; set; } = "unknown";
 
     public string SoftwareVersion { get; set; } = "unknown";
@@ -184,12 +217,14 @@ public sealed class ClientConnection(string id, string listenerName, string remo
     public ConnectionThrottle Throttle { get; private init; } = new(TimeProvider.System);
 
     /// <summary>
-    /// Counts the requests other than fetches. Responses are sent in order, so a fetch that waits for records must stop waiting when this grows.
+    /// Counts the requests other than fetches. Responses are sent in order, so a fetch that waits for records must stop
+    /// waiting when this grows.
     /// </summary>
     public int WakeCount => Volatile.Read(ref _wakeCount);
 
     /// <summary>
-    /// Calls <paramref name="wake"/> whenever <see cref="WakeCount"/> grows, until the result is disposed. The callback must be quick.
+    /// Calls <paramref name="wake"/> whenever <see cref="WakeCount"/> grows, until the result is disposed. The callback
+    /// must be quick.
     /// </summary>
     public WakeRegistration OnWake(Action wake)
     {
@@ -205,7 +240,9 @@ public sealed class ClientConnection(string id, string listenerName, string remo
         _host = host ?? RemoteAddress;
     }
 
-    /// <summary>Ends the wait of this connection's fetches. Called when a request other than a fetch has arrived.</summary>
+    /// <summary>
+    /// Ends the wait of this connection's fetches. Called when a request other than a fetch has arrived.
+    /// </summary>
     public void WakeUp()
     {
         Interlocked.Increment(ref _wakeCount);

@@ -9,8 +9,8 @@ using Milena.Security.Auditing;
 namespace Milena.Network;
 
 /// <summary>
-/// One client connection: takes frames off the socket, starts each request in order, and writes the responses in that same order.
-/// A request waits for the responses to those before it, unless the dispatcher lets them overlap.
+/// One client connection: takes frames off the socket, starts each request in order, and writes the responses in that
+/// same order. A request waits for the responses to those before it, unless the dispatcher lets them overlap.
 /// </summary>
 /// <remarks>Anything malformed closes the connection with a logged reason; no other connection notices.</remarks>
 internal sealed class KafkaConnection : IDisposable
@@ -53,7 +53,11 @@ internal sealed class KafkaConnection : IDisposable
         _processBudget = processBudget;
         _time = time;
         _log = log;
-        _client = new ClientConnection(id, listenerName, socket.RemoteAddress, _closed.Token) { Time = time, RemotePort = socket.RemotePort };
+        _client = new ClientConnection(id, listenerName, socket.RemoteAddress, _closed.Token)
+        {
+            Time = time,
+            RemotePort = socket.RemotePort,
+        };
         _client.Login = settings.Login is { } login ? new ClientLogin(_client, login, settings.Audit, time) : null;
         _connectionBudget = new ByteBudget(settings.MaxInFlightBytesPerConnection);
         _requests = new RequestReader(_socket.ReceiveAsync, () => _receivedAt = RecordActivity());
@@ -66,7 +70,10 @@ internal sealed class KafkaConnection : IDisposable
         RecordActivity();
     }
 
-    /// <summary>How long the client has spent on the TLS handshake and login so far; zero once they are done, or if none is needed.</summary>
+    /// <summary>
+    /// How long the client has spent on the TLS handshake and login so far; zero once they are done, or if none is
+    /// needed.
+    /// </summary>
     public TimeSpan Unknown
     {
         get
@@ -76,7 +83,10 @@ internal sealed class KafkaConnection : IDisposable
         }
     }
 
-    /// <summary>How long the connection has been silent with no request in progress, or how long the client has read nothing of a response.</summary>
+    /// <summary>
+    /// How long the connection has been silent with no request in progress, or how long the client has read nothing of
+    /// a response.
+    /// </summary>
     public TimeSpan Idle => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : TimeSinceActivity;
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
@@ -143,7 +153,8 @@ internal sealed class KafkaConnection : IDisposable
         while (remaining > TimeSpan.Zero && !_closeRequested.Task.IsCompleted)
         {
             await _closeRequested.Task.WaitAsync(remaining, _time)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             remaining = _client.Throttle.GetTimeLeft();
             // The pause is reported as throttle time, not as time in the queue.
             _receivedAt = RecordActivity();
@@ -186,11 +197,16 @@ internal sealed class KafkaConnection : IDisposable
 
     private string AuditRejectedCertificate(string reason)
     {
-        _settings.Audit?.Add(new AuditEvent.FailedLogin(_settings.Audit.Now, AuditTrail.KafkaLogin, _client.RemoteAddress, "SSL", reason));
+        _settings.Audit?.Add(
+            new AuditEvent.FailedLogin(
+                _settings.Audit.Now, AuditTrail.KafkaLogin, _client.RemoteAddress, "SSL", reason));
         return reason;
     }
 
-    /// <returns>Null if the client closed the connection or no longer takes responses; otherwise why the connection must be closed.</returns>
+    /// <returns>
+    /// Null if the client closed the connection or no longer takes responses; otherwise why the connection must be
+    /// closed.
+    /// </returns>
     private async Task<string?> ReadRequestsAsync()
     {
         while (await _requests.TryBufferAsync(sizeof(int)))
@@ -226,7 +242,8 @@ internal sealed class KafkaConnection : IDisposable
 
             var waitsForMemory = !_settings.IsForBrokers && RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
             await _connectionBudget.AcquireAsync(size);
-            var frame = new RequestFrame(size, _connectionBudget, _processBudget, waitsForMemory, isTrusted: pendingLogin is null);
+            var frame = new RequestFrame(
+                size, _connectionBudget, _processBudget, waitsForMemory, isTrusted: pendingLogin is null);
             var started = false;
             try
             {
@@ -237,7 +254,8 @@ internal sealed class KafkaConnection : IDisposable
                 }
 
                 _incomingFrame = null;
-                if (!RequestRules.TryDecodeFrame(frame, _client, _dispatcher, out var context, out var request, out var reason))
+                if (!RequestRules.TryDecodeFrame(
+                    frame, _client, _dispatcher, out var context, out var request, out var reason))
                 {
                     return reason;
                 }
@@ -270,7 +288,8 @@ internal sealed class KafkaConnection : IDisposable
                     await RespondBeforeLoginAsync(context, response);
                     if (context.CloseReason is not null)
                     {
-                        // Ignore later requests: a connection gets one attempt at a password. The failure is logged with the response.
+                        // Ignore later requests: a connection gets one attempt at a password. The failure is logged
+                        // with the response.
                         return null;
                     }
                 }
@@ -312,7 +331,9 @@ internal sealed class KafkaConnection : IDisposable
         return _dispatcher.DispatchAsync(context, request);
     }
 
-    /// <summary>Serves a client that has not logged in, and waits: what the client may send next depends on this response.</summary>
+    /// <summary>
+    /// Serves a client that has not logged in, and waits: what the client may send next depends on this response.
+    /// </summary>
     private async Task RespondBeforeLoginAsync(RequestContext context, ValueTask<IResponseMessage?> response)
     {
         var result = response.AsTask();
@@ -320,7 +341,10 @@ internal sealed class KafkaConnection : IDisposable
         await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Handles a SASL token that has no Kafka header. Its response has no header either, and a failed login gets no response.</summary>
+    /// <summary>
+    /// Handles a SASL token that has no Kafka header. Its response has no header either, and a failed login gets no
+    /// response.
+    /// </summary>
     /// <returns>Why the connection must be closed; null if it stays open.</returns>
     private async Task<string?> HandleBareSaslTokenAsync(int size, ClientLogin login)
     {
@@ -345,7 +369,8 @@ internal sealed class KafkaConnection : IDisposable
 
         await _sequencer.StartAsync(context.ApiKey);
         Interlocked.Increment(ref _inFlight);
-        await _responses.Writer.WriteAsync(new PendingResponse(context, ValueTask.FromResult<IResponseMessage?>(response)));
+        await _responses.Writer.WriteAsync(
+            new PendingResponse(context, ValueTask.FromResult<IResponseMessage?>(response)));
         return null;
     }
 

@@ -7,10 +7,12 @@ using Milena.Threading;
 
 namespace Milena.Network;
 
-/// <summary>One named listener: binds its address, takes connections within the limits, and runs each until it ends.</summary>
+/// <summary>
+/// One named listener: binds its address, takes connections within the limits, and runs each until it ends.
+/// </summary>
 /// <remarks>
-/// Uses plain sockets, because a web server's transport copies all bytes through small blocks of its own. Here a request is received into its final
-/// array, and records are sent straight from their file.
+/// Uses plain sockets, because a web server's transport copies all bytes through small blocks of its own. Here a
+/// request is received into its final array, and records are sent straight from their file.
 /// </remarks>
 public sealed class KafkaListener : IAsyncDisposable
 {
@@ -19,15 +21,17 @@ public sealed class KafkaListener : IAsyncDisposable
     /// <summary>How long to wait for connections to close when the system has no resources for another one.</summary>
     private static readonly TimeSpan AcceptRetryInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a client may leave a request unfinished while others wait for the memory that it takes.</summary>
+    /// <summary>
+    /// How long a client may leave a request unfinished while others wait for the memory that it takes.
+    /// </summary>
     private static readonly TimeSpan StalledRequestTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a client may take to set up TLS and to log in.</summary>
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long a stopping node waits for running requests. Their clients are disconnected by then, and a request that hangs must
-    /// not block the shutdown.
+    /// How long a stopping node waits for running requests. Their clients are disconnected by then, and a request that
+    /// hangs must not block the shutdown.
     /// </summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
@@ -78,7 +82,9 @@ public sealed class KafkaListener : IAsyncDisposable
     public int Connections => _connections.Count;
 
     /// <param name="onDiskThread">Runs work that may block on the disk on a dedicated thread.</param>
-    /// <exception cref="SocketException">The address cannot be bound; another program, or another node, may listen there already.</exception>
+    /// <exception cref="SocketException">
+    /// The address cannot be bound; another program, or another node, may listen there already.
+    /// </exception>
     public static Task<KafkaListener> BindAsync(
         string name,
         IPEndPoint endPoint,
@@ -92,11 +98,14 @@ public sealed class KafkaListener : IAsyncDisposable
     {
         var sockets = ListeningSockets.Bind(endPoint, settings.Backlog);
         return Task.FromResult(
-            new KafkaListener(name, sockets, dispatcher, settings, quota, budget, onDiskThread, time, logs.CreateLogger("Milena.Network")));
+            new KafkaListener(
+                name, sockets, dispatcher, settings, quota, budget, onDiskThread, time,
+                logs.CreateLogger("Milena.Network")));
     }
 
     /// <summary>
-    /// Starts accepting connections. Until then they wait in the listen backlog, so that clients get no responses from a half-started node.
+    /// Starts accepting connections. Until then they wait in the listen backlog, so that clients get no responses from
+    /// a half-started node.
     /// </summary>
     public void Open()
     {
@@ -106,7 +115,8 @@ public sealed class KafkaListener : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops accepting, closes all connections and waits for their requests. After a timeout it logs the unfinished ones and returns.
+    /// Stops accepting, closes all connections and waits for their requests. After a timeout it logs the unfinished
+    /// ones and returns.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -127,7 +137,8 @@ public sealed class KafkaListener : IAsyncDisposable
     {
         try
         {
-            await Task.WhenAll(_connections.Values.Select(connection => connection.Running)).WaitAsync(StopTimeout, _time);
+            await Task.WhenAll(_connections.Values.Select(connection => connection.Running))
+                .WaitAsync(StopTimeout, _time);
         }
         catch (TimeoutException)
         {
@@ -156,10 +167,12 @@ public sealed class KafkaListener : IAsyncDisposable
                     socket.Dispose();
                 }
             }
-            catch (SocketException e) when (e.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable)
+            catch (SocketException e)
+                when (e.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable)
             {
                 _rejections.ReportAcceptFailure(e.Message);
-                await Task.Delay(AcceptRetryInterval, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(AcceptRetryInterval, _time, _stopping.Token)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (SocketException e)
             {
@@ -169,7 +182,9 @@ public sealed class KafkaListener : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits while new connections exceed the rate limit. Later ones wait in the listen backlog meanwhile.</summary>
+    /// <summary>
+    /// Waits while new connections exceed the rate limit. Later ones wait in the listen backlog meanwhile.
+    /// </summary>
     /// <returns>False when the node stops.</returns>
     private async ValueTask<bool> TryWaitForRateLimitAsync()
     {
@@ -208,7 +223,8 @@ public sealed class KafkaListener : IAsyncDisposable
 
         _connectionCount++;
         var id = $"{_name}-{_connectionCount}";
-        var connection = new KafkaConnection(id, _name, socket, _dispatcher, _settings, _budget, _onDiskThread, _time, _log);
+        var connection =
+            new KafkaConnection(id, _name, socket, _dispatcher, _settings, _budget, _onDiskThread, _time, _log);
 
         // The connection must not run before it is in the table, because it removes its entry when it ends.
         var registered = new TaskCompletionSource();
@@ -252,7 +268,8 @@ public sealed class KafkaListener : IAsyncDisposable
         }
     }
 
-    private async Task RunConnectionAsync(string id, KafkaConnection connection, EventLoop? loop, string remote, Task registered)
+    private async Task RunConnectionAsync(
+        string id, KafkaConnection connection, EventLoop? loop, string remote, Task registered)
     {
         await registered;
         try
@@ -290,7 +307,8 @@ public sealed class KafkaListener : IAsyncDisposable
             }
             else if (connection.Unknown > LoginTimeout)
             {
-                connection.Close($"it has not set up TLS, or not authenticated, within {LoginTimeout}", LogLevel.Warning);
+                connection.Close(
+                    $"it has not set up TLS, or not authenticated, within {LoginTimeout}", LogLevel.Warning);
             }
             else if (isMemoryShort && connection.Withholding > StalledRequestTimeout)
             {

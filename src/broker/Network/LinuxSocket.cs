@@ -17,12 +17,16 @@ internal enum SendFileResult
     WouldBlock,
 
     /// <summary>
-    /// sendfile failed. The caller falls back to plain reads and sends, which report the error unless only sendfile is unsupported for this file.
+    /// sendfile failed. The caller falls back to plain reads and sends, which report the error unless only sendfile is
+    /// unsupported for this file.
     /// </summary>
     Refused,
 }
 
-/// <summary>Socket calls that .NET lacks, or offers only with a task and a file stream per call. None of them blocks on the client.</summary>
+/// <summary>
+/// Socket calls that .NET lacks, or offers only with a task and a file stream per call. None of them blocks on the
+/// client.
+/// </summary>
 /// <remarks>Only for 64-bit Linux, where the C library's file offsets are 64 bits wide.</remarks>
 internal static partial class LinuxSocket
 {
@@ -33,7 +37,8 @@ internal static partial class LinuxSocket
 
     /// <summary>Sends as much of a file range as the socket accepts now.</summary>
     /// <param name="sent">Bytes taken.</param>
-    public static SendFileResult SendFile(SafeSocketHandle socket, SafeFileHandle file, long position, int length, out int sent)
+    public static SendFileResult SendFile(
+        SafeSocketHandle socket, SafeFileHandle file, long position, int length, out int sent)
     {
         while (true)
         {

@@ -2,25 +2,36 @@ using Milena.Security.Auditing;
 
 namespace Milena.Network;
 
-/// <summary>Network limits per listener, per connection and in total. Kafka's setting is named where there is one.</summary>
+/// <summary>
+/// Network limits per listener, per connection and in total. Kafka's setting is named where there is one.
+/// </summary>
 public sealed record NetworkSettings
 {
-    /// <summary>The largest request, in bytes (<c>socket.request.max.bytes</c>). A larger one closes its connection.</summary>
+    /// <summary>
+    /// The largest request, in bytes (<c>socket.request.max.bytes</c>). A larger one closes its connection.
+    /// </summary>
     public int MaxRequestBytes { get; init; } = 100 * 1024 * 1024;
 
     /// <summary>The most requests of one connection in progress at once. Further ones stay in the socket.</summary>
     public int MaxInFlightRequests { get; init; } = 64;
 
-    /// <summary>The most request bytes of one connection in progress at once. A single request may exceed this.</summary>
+    /// <summary>
+    /// The most request bytes of one connection in progress at once. A single request may exceed this.
+    /// </summary>
     public long MaxInFlightBytesPerConnection { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>The most request bytes in progress in the whole process (<c>queued.max.request.bytes</c>, which Kafka leaves unbounded).</summary>
+    /// <summary>
+    /// The most request bytes in progress in the whole process (<c>queued.max.request.bytes</c>, which Kafka leaves
+    /// unbounded).
+    /// </summary>
     public long MaxInFlightBytes { get; init; } = 512 * 1024 * 1024;
 
     /// <summary>Only brokers use this listener, so the limits meant for clients do not apply.</summary>
     public bool IsForBrokers { get; init; }
 
-    /// <summary>Whether Linux serves connections as the other systems do: without event loops, sendfile and TCP_CORK.</summary>
+    /// <summary>
+    /// Whether Linux serves connections as the other systems do: without event loops, sendfile and TCP_CORK.
+    /// </summary>
     public bool UsesPortableSockets { get; init; }
 
     /// <summary>TLS on the listener's connections; null for plain ones.</summary>
@@ -32,20 +43,29 @@ public sealed record NetworkSettings
     /// <summary>Records failed logins; null if auditing is off.</summary>
     public AuditTrail? Audit { get; init; }
 
-    /// <summary>How long a client may send nothing, or read nothing of a response (<c>connections.max.idle.ms</c>); unlimited if negative.</summary>
+    /// <summary>
+    /// How long a client may send nothing, or read nothing of a response (<c>connections.max.idle.ms</c>); unlimited if
+    /// negative.
+    /// </summary>
     public TimeSpan MaxIdle { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The length of the queue of connections not yet accepted (<c>socket.listen.backlog.size</c>). If it is full, the client's
-    /// TCP stack retries only after a second.
+    /// The length of the queue of connections not yet accepted (<c>socket.listen.backlog.size</c>). If it is full, the
+    /// client's TCP stack retries only after a second.
     /// </summary>
     public int Backlog { get; init; } = 4096;
 }
 
 /// <summary>The limits on connections, which may change while the listeners run.</summary>
-/// <param name="MaxConnections">Further connections are closed at once (<c>max.connections</c>, possibly lowered by <see cref="Within"/>).</param>
-/// <param name="MaxConnectionsPerAddress">The same limit for each client address (<c>max.connections.per.ip</c>).</param>
-/// <param name="MaxNewPerSecond">Further new connections wait for the next second (<c>max.connection.creation.rate</c>).</param>
+/// <param name="MaxConnections">
+/// Further connections are closed at once (<c>max.connections</c>, possibly lowered by <see cref="Within"/>).
+/// </param>
+/// <param name="MaxConnectionsPerAddress">
+/// The same limit for each client address (<c>max.connections.per.ip</c>).
+/// </param>
+/// <param name="MaxNewPerSecond">
+/// Further new connections wait for the next second (<c>max.connection.creation.rate</c>).
+/// </param>
 public sealed record ConnectionLimits(int MaxConnections, int MaxConnectionsPerAddress, int MaxNewPerSecond)
 {
     /// <summary>File descriptors reserved for files and sockets that are open only briefly.</summary>
@@ -54,7 +74,8 @@ public sealed record ConnectionLimits(int MaxConnections, int MaxConnectionsPerA
     public static ConnectionLimits None { get; } = new(int.MaxValue, int.MaxValue, int.MaxValue);
 
     /// <summary>
-    /// Limits connections to less than half of the process's file descriptors, because logs cannot be written if they cannot open their files.
+    /// Limits connections to less than half of the process's file descriptors, because logs cannot be written if they
+    /// cannot open their files.
     /// </summary>
     public ConnectionLimits Within(int descriptors) =>
         this with { MaxConnections = Math.Min(MaxConnections, Math.Max(1, (descriptors / 2) - ReservedDescriptors)) };

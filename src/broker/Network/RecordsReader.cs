@@ -8,7 +8,8 @@ internal static class RecordsReader
 {
     /// <returns>Bytes read, at least one.</returns>
     /// <exception cref="EndOfStreamException">The file is shorter than the response has announced.</exception>
-    public static ValueTask<int> ReadAsync(IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread)
+    public static ValueTask<int> ReadAsync(
+        IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread)
     {
         var read = ReadCached(source, position, destination.Span);
         if (read > 0)
@@ -37,13 +38,15 @@ internal static class RecordsReader
         return read;
     }
 
-    private static async Task<int> ReadFromDiskAsync(IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread)
+    private static async Task<int> ReadFromDiskAsync(
+        IRecordsSource source, int position, Memory<byte> destination, Func<Action, Task> onDiskThread)
     {
         var read = 0;
         await onDiskThread(() => read = source.Read(position, destination.Span));
         if (read <= 0)
         {
-            throw new EndOfStreamException($"a segment ended {source.Length - position} bytes before the end that its response had announced");
+            throw new EndOfStreamException(
+                $"a segment ended {source.Length - position} bytes before the end that its response had announced");
         }
 
         return read;

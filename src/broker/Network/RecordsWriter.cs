@@ -5,27 +5,35 @@ using Milena.Threading;
 namespace Milena.Network;
 
 /// <summary>
-/// Sends a response's records, straight from their file to the socket or in chunks. On the calling thread it reads only from the page cache.
+/// Sends a response's records, straight from their file to the socket or in chunks. On the calling thread it reads only
+/// from the page cache.
 /// </summary>
 /// <remarks>
-/// Requests run on one thread per processor. Old records come from the disk, and a few consumers that blocked these threads on
-/// it would stall the whole node.
+/// Requests run on one thread per processor. Old records come from the disk, and a few consumers that blocked these
+/// threads on it would stall the whole node.
 /// </remarks>
 internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Func<Action, Task> onDiskThread)
 {
-    /// <summary>Bytes read from a segment at a time: large enough to make few system calls, small enough to keep memory flat.</summary>
+    /// <summary>
+    /// Bytes read from a segment at a time: large enough to make few system calls, small enough to keep memory flat.
+    /// </summary>
     private const int ChunkBytes = 128 * 1024;
 
     /// <summary>
-    /// Records of at least this size are sent with sendfile. Smaller ones are cheaper to copy into the same send as the bytes around them
-    /// (<c>FetchResponseBenchmarks</c>: with 64 KiB copying is faster, with 256 KiB it is slower).
+    /// Records of at least this size are sent with sendfile. Smaller ones are cheaper to copy into the same send as the
+    /// bytes around them (<c>FetchResponseBenchmarks</c>: with 64 KiB copying is faster, with 256 KiB it is slower).
     /// </summary>
     private const int MinSendFileBytes = 128 * 1024;
 
-    /// <summary>The limit for one sendfile call. It bounds how long a consumer of old records occupies a disk thread.</summary>
+    /// <summary>
+    /// The limit for one sendfile call. It bounds how long a consumer of old records occupies a disk thread.
+    /// </summary>
     private const int MaxSendFileBytes = 1024 * 1024;
 
-    /// <summary>When sendfile would block, this many bytes go through a plain send, which completes when the socket has space again.</summary>
+    /// <summary>
+    /// When sendfile would block, this many bytes go through a plain send, which completes when the socket has space
+    /// again.
+    /// </summary>
     private const int WaitBytes = 4 * 1024;
 
     /// <exception cref="EndOfStreamException">The file is shorter than the response has announced.</exception>
@@ -89,7 +97,8 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
         return sent;
     }
 
-    private async Task<(SendFileResult Sending, int Taken)> SendOnDiskThreadAsync(SafeFileHandle file, long position, int length)
+    private async Task<(SendFileResult Sending, int Taken)> SendOnDiskThreadAsync(
+        SafeFileHandle file, long position, int length)
     {
         (SendFileResult, int) result = default;
         await onDiskThread(() => result = socket.SendFile(file, position, length));

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Network;
 
-/// <summary>Logs the connections that a listener refuses: the first at once, then one line a minute, however many there are.</summary>
+/// <summary>
+/// Logs the connections that a listener refuses: the first at once, then one line a minute, however many there are.
+/// </summary>
 /// <remarks>Safe for several threads.</remarks>
 internal sealed class RejectionLog(string listener, TimeProvider time, ILogger log)
 {
@@ -30,14 +32,17 @@ internal sealed class RejectionLog(string listener, TimeProvider time, ILogger l
         }
     }
 
-    /// <summary>Logs how many connections were refused since the last line, if a line is due. Call it every few seconds.</summary>
+    /// <summary>
+    /// Logs how many connections were refused since the last line, if a line is due. Call it every few seconds.
+    /// </summary>
     public void ReportSuppressedRejections()
     {
         lock (_gate)
         {
             if (_suppressedCount > 0 && TryStartInterval(ref _rejectionLoggedAt))
             {
-                NetworkLog.RefusedMore(log, listener, _suppressedCount, _lastSuppressed.Address, _lastSuppressed.Reason);
+                NetworkLog.RefusedMore(
+                    log, listener, _suppressedCount, _lastSuppressed.Address, _lastSuppressed.Reason);
                 _suppressedCount = 0;
             }
         }

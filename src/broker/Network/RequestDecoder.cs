@@ -7,9 +7,15 @@ namespace Milena.Network;
 public static class RequestDecoder
 {
     /// <param name="frame">A request without its size field. The request's byte fields point into it.</param>
-    /// <returns>False for an unknown API, or if the bytes do not begin with a header and a body of that API and version.</returns>
+    /// <returns>
+    /// False for an unknown API, or if the bytes do not begin with a header and a body of that API and version.
+    /// </returns>
     public static bool TryRead(
-        ReadOnlyMemory<byte> frame, short apiKey, short apiVersion, out string? clientId, [NotNullWhen(true)] out IRequestMessage? request)
+        ReadOnlyMemory<byte> frame,
+        short apiKey,
+        short apiVersion,
+        out string? clientId,
+        [NotNullWhen(true)] out IRequestMessage? request)
     {
         clientId = null;
         request = null;

@@ -2,19 +2,26 @@ using Milena.Platform;
 
 namespace Milena.Network;
 
-/// <summary>The bytes of one request, gathered into one pooled array as they arrive, and kept until their last user releases them.</summary>
+/// <summary>
+/// The bytes of one request, gathered into one pooled array as they arrive, and kept until their last user releases
+/// them.
+/// </summary>
 /// <remarks>
-/// A frame starts with its size. While memory is plentiful, up to <see cref="TrustedSize"/> is allocated at once, because nearly
-/// every request arrives quickly. Otherwise the array starts small and grows with the received bytes, so that a client cannot use
-/// up memory just by announcing a large size.
+/// A frame starts with its size. While memory is plentiful, up to <see cref="TrustedSize"/> is allocated at once,
+/// because nearly every request arrives quickly. Otherwise the array starts small and grows with the received bytes, so
+/// that a client cannot use up memory just by announcing a large size.
 /// </remarks>
 /// <param name="connection">The connection's budget, from which the frame's whole size is already acquired.</param>
 /// <param name="memory">The budget that all requests share.</param>
-/// <param name="isTrusted">Whether the client has logged in, or need not. Only then is memory allocated for the announced size.</param>
-/// <param name="waits">
-/// Whether the request waits when memory is short. Small requests do not, because they may be what other requests are waiting for.
+/// <param name="isTrusted">
+/// Whether the client has logged in, or need not. Only then is memory allocated for the announced size.
 /// </param>
-internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget memory, bool waits, bool isTrusted = true) : IDisposable
+/// <param name="waits">
+/// Whether the request waits when memory is short. Small requests do not, because they may be what other requests are
+/// waiting for.
+/// </param>
+internal sealed class RequestFrame(
+    int size, ByteBudget connection, ByteBudget memory, bool waits, bool isTrusted = true) : IDisposable
 {
     private const int TrustedSize = 2 * 1024 * 1024;
     public const int SmallestSize = 4 * 1024;
@@ -31,7 +38,9 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
     /// <summary>The frame is waiting for memory, not for the client.</summary>
     public bool IsWaiting => _isWaiting;
 
-    /// <summary>The complete frame. It is writable, because brokers stamp record batches in place before they append them.</summary>
+    /// <summary>
+    /// The complete frame. It is writable, because brokers stamp record batches in place before they append them.
+    /// </summary>
     public Memory<byte> Bytes => _array.AsMemory(0, size);
 
     /// <summary>The space for the next bytes; never more than the frame still needs.</summary>
@@ -40,7 +49,9 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
     /// <summary>So many bytes have been put into <see cref="Free"/>.</summary>
     public void Advance(int bytes) => _receivedBytes += bytes;
 
-    /// <summary>Completes when <see cref="Free"/> has space again. To be called when it has none, and the frame is not complete.</summary>
+    /// <summary>
+    /// Completes when <see cref="Free"/> has space again. To be called when it has none, and the frame is not complete.
+    /// </summary>
     public ValueTask EnsureCapacityAsync() => _reservedBytes == 0 ? AllocateBufferAsync() : GrowBufferAsync();
 
     /// <summary>Adds a user of the bytes, which must dispose the frame when it is done.</summary>

@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace Milena.Network;
 
-/// <summary>Reads frames from a socket or another stream: several small frames with one read, a large frame straight into its own array.</summary>
+/// <summary>
+/// Reads frames from a socket or another stream: several small frames with one read, a large frame straight into its
+/// own array.
+/// </summary>
 /// <param name="receive">Completes with the number of bytes that came, which is 0 when the client has closed.</param>
 /// <param name="onProgress">Called on progress: bytes arrived, or the frame got more memory.</param>
 internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, Action onProgress)
@@ -16,7 +19,8 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
     private int _bufferEnd;
 
     /// <returns>True when that many bytes, a few at most, are buffered; false if the client closed first.</returns>
-    public ValueTask<bool> TryBufferAsync(int bytes) => _bufferEnd - _bufferStart >= bytes ? ValueTask.FromResult(true) : ReadAheadAsync(bytes);
+    public ValueTask<bool> TryBufferAsync(int bytes) =>
+        _bufferEnd - _bufferStart >= bytes ? ValueTask.FromResult(true) : ReadAheadAsync(bytes);
 
     private async ValueTask<bool> ReadAheadAsync(int bytes)
     {

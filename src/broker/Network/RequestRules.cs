@@ -11,13 +11,14 @@ internal static class RequestRules
     private const int MinFrameBytes = 8;
 
     /// <summary>
-    /// A produce request up to this size does not wait for memory. A follower interrupts its own waiting fetch with an empty produce request (acks=0,
-    /// the only request without a response), which must always get through.
+    /// A produce request up to this size does not wait for memory. A follower interrupts its own waiting fetch with an
+    /// empty produce request (acks=0, the only request without a response), which must always get through.
     /// </summary>
     private const int SmallProduceBytes = 1024;
 
     /// <summary>
-    /// Other requests up to this size do not wait for memory either. A follower's first fetch of 20,000 partitions is about this large.
+    /// Other requests up to this size do not wait for memory either. A follower's first fetch of 20,000 partitions is
+    /// about this large.
     /// </summary>
     private const int SmallRequestBytes = 1024 * 1024;
 
@@ -60,11 +61,17 @@ internal static class RequestRules
         return size > threshold;
     }
 
-    /// <param name="request">Null for an ApiVersions request of an unsupported version, which gets a special response.</param>
+    /// <param name="request">
+    /// Null for an ApiVersions request of an unsupported version, which gets a special response.
+    /// </param>
     /// <param name="reason">Why the connection must be closed.</param>
     public static bool TryDecodeFrame(
-        RequestFrame frame, ClientConnection client, IRequestDispatcher dispatcher,
-        [NotNullWhen(true)] out RequestContext? context, out IRequestMessage? request, [NotNullWhen(false)] out string? reason)
+        RequestFrame frame,
+        ClientConnection client,
+        IRequestDispatcher dispatcher,
+        [NotNullWhen(true)] out RequestContext? context,
+        out IRequestMessage? request,
+        [NotNullWhen(false)] out string? reason)
     {
         context = null;
         request = null;

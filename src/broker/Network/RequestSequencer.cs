@@ -1,7 +1,12 @@
 namespace Milena.Network;
 
-/// <summary>Starts a request only when the earlier requests of its connection are served, unless they may overlap.</summary>
-/// <remarks>One reader starts requests, one writer takes their responses. A client that waits for each response never waits here.</remarks>
+/// <summary>
+/// Starts a request only when the earlier requests of its connection are served, unless they may overlap.
+/// </summary>
+/// <remarks>
+/// One reader starts requests, one writer takes their responses. A client that waits for each response never waits
+/// here.
+/// </remarks>
 internal sealed class RequestSequencer(IRequestDispatcher dispatcher)
 {
     private int _pendingCount;

@@ -24,7 +24,8 @@ internal sealed class ResponseWriter(
     public ApiKey AwaitedApiKey => (ApiKey)_awaitedApiKey;
 
     /// <summary>
-    /// Takes responses until the channel ends. Each one is handed to <paramref name="finished"/>, also those that could not be sent.
+    /// Takes responses until the channel ends. Each one is handed to <paramref name="finished"/>, also those that could
+    /// not be sent.
     /// </summary>
     public async Task RunAsync(ChannelReader<PendingResponse> responses, Action<PendingResponse> finished)
     {
@@ -75,7 +76,8 @@ internal sealed class ResponseWriter(
                     await Task.Yield();
                 }
 
-                // Check this after a request without a response too: earlier responses may still be buffered because of it.
+                // Check this after a request without a response too: earlier responses may still be buffered because of
+                // it.
                 if (!_isClosed && ShouldFlush(pending, responses))
                 {
                     await _buffer.FlushAsync();
@@ -101,7 +103,9 @@ internal sealed class ResponseWriter(
     }
 
     private bool ShouldFlush(in PendingResponse current, ChannelReader<PendingResponse> responses) =>
-        _buffer.Count > FlushThresholdBytes || current.Context.CloseReason is not null || !IsNextResponseReady(responses);
+        _buffer.Count > FlushThresholdBytes
+        || current.Context.CloseReason is not null
+        || !IsNextResponseReady(responses);
 
     private static bool IsNextResponsePending(ChannelReader<PendingResponse> responses) =>
         responses.TryPeek(out var next) && !next.Response.IsCompleted;

@@ -2,7 +2,9 @@ using Milena.Platform;
 
 namespace Milena.Network;
 
-/// <summary>Bytes on their way to a client, gathered so that one call sends them. Holds an array only while it holds bytes.</summary>
+/// <summary>
+/// Bytes on their way to a client, gathered so that one call sends them. Holds an array only while it holds bytes.
+/// </summary>
 internal sealed class SendBuffer(IClientSocket socket) : IDisposable
 {
     private byte[] _array = [];

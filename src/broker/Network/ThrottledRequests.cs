@@ -2,14 +2,20 @@ using Milena.Platform;
 
 namespace Milena.Network;
 
-/// <summary>Holds back a throttled client's requests on a transport that has one connection for everything: in-process calls and remoting.</summary>
+/// <summary>
+/// Holds back a throttled client's requests on a transport that has one connection for everything: in-process calls and
+/// remoting.
+/// </summary>
 /// <remarks>
-/// Only the API that has exceeded a quota waits, so that a throttled producer does not stop its client's heartbeats. The requests of one API keep
-/// their order. Thread-safe.
+/// Only the API that has exceeded a quota waits, so that a throttled producer does not stop its client's heartbeats.
+/// The requests of one API keep their order. Thread-safe.
 /// </remarks>
-/// <param name="start">Starts a request, and must not throw. When the connection closes, it is called for all requests that still wait.</param>
+/// <param name="start">
+/// Starts a request, and must not throw. When the connection closes, it is called for all requests that still wait.
+/// </param>
 /// <param name="fail">Gets a held request that an error has kept from starting.</param>
-internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Action<TRequest> start, Action<TRequest, Exception> fail)
+internal sealed class ThrottledRequests<TRequest>(
+    ClientConnection client, Action<TRequest> start, Action<TRequest, Exception> fail)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<short, Task> _lastStarts = [];
@@ -45,7 +51,8 @@ internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Actio
         var remaining = client.Throttle.GetTimeLeft(apiKey);
         while (remaining > TimeSpan.Zero && !client.Closed.IsCancellationRequested)
         {
-            await Task.Delay(remaining, client.Time, client.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(remaining, client.Time, client.Closed)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             remaining = client.Throttle.GetTimeLeft(apiKey);
         }
 

@@ -26,7 +26,10 @@ public sealed class GatewayActor : ReceiveActor
         Receive<ISessionMessage>(_ => { });
     }
 
-    /// <summary>Accept no new sessions, respond to the running requests, and end all sessions. The reply is <see cref="Drained"/>.</summary>
+    /// <summary>
+    /// Accept no new sessions, respond to the running requests, and end all sessions. The reply is
+    /// <see cref="Drained"/>.
+    /// </summary>
     public sealed class Drain : INoSerializationVerificationNeeded
     {
         public static Drain Instance { get; } = new();
@@ -59,7 +62,8 @@ public sealed class GatewayActor : ReceiveActor
             var id = $"{_services.ListenerName}-{_lastSessionNumber}";
             var getsFullWindow = _sessionsByClient.Count < _services.MaxWideSessions;
             var window = getsFullWindow ? _settings.Window : Math.Min(SmallWindow, _settings.Window);
-            var session = Context.ActorOf(GatewaySessionActor.Props(id, Sender, open, window, _services, _settings), id);
+            var session = Context.ActorOf(
+                GatewaySessionActor.Props(id, Sender, open, window, _services, _settings), id);
             Context.Watch(session);
             _sessionsByClient[Sender] = session;
         }

@@ -5,11 +5,14 @@ using Milena.Remoting;
 namespace Milena.Remoting.Server;
 
 /// <summary>
-/// The node's end of one session: passes bytes on, grants credit, and detects a lost client. <see cref="RequestSession"/> handles the requests.
+/// The node's end of one session: passes bytes on, grants credit, and detects a lost client.
+/// <see cref="RequestSession"/> handles the requests.
 /// </summary>
 internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
 {
-    /// <summary>How long a client may leave a request unfinished while others wait for the memory that it takes.</summary>
+    /// <summary>
+    /// How long a client may leave a request unfinished while others wait for the memory that it takes.
+    /// </summary>
     private static readonly TimeSpan WithholdingTimeout = TimeSpan.FromSeconds(10);
 
     private readonly string _id;
@@ -27,7 +30,8 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     /// <summary>The reason sent to the client when the session ends; null if the client is gone.</summary>
     private string? _closeReason = "the session failed on the node";
 
-    public GatewaySessionActor(string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings)
+    public GatewaySessionActor(
+        string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings)
     {
         _id = id;
         _client = client;
@@ -79,7 +83,13 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
 
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
-    public static Props Props(string id, IActorRef client, OpenSession open, int window, GatewayServices services, SessionSettings settings) =>
+    public static Props Props(
+        string id,
+        IActorRef client,
+        OpenSession open,
+        int window,
+        GatewayServices services,
+        SessionSettings settings) =>
         Akka.Actor.Props.Create(() => new GatewaySessionActor(id, client, open, window, services, settings));
 
     protected override void PreStart()
@@ -151,7 +161,8 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         }
         else if (_services.Memory.IsShort && _session.Withholding > WithholdingTimeout)
         {
-            EndSession($"nothing came of the rest of a request for {WithholdingTimeout.TotalSeconds} s, and others wait for the memory that it takes");
+            EndSession(
+                $"nothing came of the rest of a request for {WithholdingTimeout.TotalSeconds} s, and others wait for the memory that it takes");
         }
     }
 

@@ -3,11 +3,15 @@ using Milena.Remoting;
 
 namespace Milena.Remoting.Server;
 
-/// <summary>The bytes that come from a client, to be read as from a socket. What is not read yet is bounded by the session's window.</summary>
+/// <summary>
+/// The bytes that come from a client, to be read as from a socket. What is not read yet is bounded by the session's
+/// window.
+/// </summary>
 /// <param name="taken">Called with the number of bytes consumed, which frees that much of the window.</param>
 internal sealed class IncomingPieces(Action<int> taken)
 {
-    private readonly Channel<Piece> _pieces = Channel.CreateUnbounded<Piece>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<Piece> _pieces = Channel.CreateUnbounded<Piece>(
+        new UnboundedChannelOptions { SingleReader = true });
     private ReadOnlyMemory<byte> _unreadBytes;
 
     public void Add(Piece piece) => _pieces.Writer.TryWrite(piece);

@@ -6,10 +6,14 @@ using Milena.Remoting;
 
 namespace Milena.Remoting.Server;
 
-/// <summary>Serves the requests of one client: starts them in the order in which they come, and writes each response when it is ready.</summary>
+/// <summary>
+/// Serves the requests of one client: starts them in the order in which they come, and writes each response when it is
+/// ready.
+/// </summary>
 /// <remarks>
-/// Unlike on a socket, no request waits for the responses to earlier ones: a client has only one session, and a consumer that waits for records or for
-/// its group must not delay a producer. Produce requests and commits keep their order, because the dispatcher fixes it before it returns.
+/// Unlike on a socket, no request waits for the responses to earlier ones: a client has only one session, and a
+/// consumer that waits for records or for its group must not delay a producer. Produce requests and commits keep their
+/// order, because the dispatcher fixes it before it returns.
 /// </remarks>
 internal sealed class RequestSession
 {
@@ -22,12 +26,14 @@ internal sealed class RequestSession
     private readonly SemaphoreSlim _requestSlots;
     private readonly CancellationTokenSource _closed = new();
     private readonly Channel<(RequestContext Context, IResponseMessage Message)> _readyResponses =
-        Channel.CreateUnbounded<(RequestContext, IResponseMessage)>(new UnboundedChannelOptions { SingleReader = true });
+        Channel.CreateUnbounded<(RequestContext, IResponseMessage)>(
+            new UnboundedChannelOptions { SingleReader = true });
     private readonly TaskCompletionSource<string?> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _lastActivity;
     private volatile RequestFrame? _incomingFrame;
 
-    public RequestSession(string id, string remoteAddress, GatewayServices services, IncomingPieces requests, OutgoingPieces responses)
+    public RequestSession(
+        string id, string remoteAddress, GatewayServices services, IncomingPieces requests, OutgoingPieces responses)
     {
         _services = services;
         _responses = responses;
@@ -55,8 +61,12 @@ internal sealed class RequestSession
         }
     }
 
-    /// <summary>Runs until no more requests come, and those that were started are served; or until one of them ends the session.</summary>
-    /// <returns>Why the session must end; null if the client or the node ended the stream of requests normally.</returns>
+    /// <summary>
+    /// Runs until no more requests come, and those that were started are served; or until one of them ends the session.
+    /// </summary>
+    /// <returns>
+    /// Why the session must end; null if the client or the node ended the stream of requests normally.
+    /// </returns>
     public async Task<string?> RunAsync()
     {
         var writing = WriteResponsesAsync();
@@ -115,13 +125,15 @@ internal sealed class RequestSession
                 }
 
                 _incomingFrame = null;
-                if (!RequestRules.TryDecodeFrame(frame, _client, _services.Dispatcher, out var context, out var request, out var reason))
+                if (!RequestRules.TryDecodeFrame(
+                    frame, _client, _services.Dispatcher, out var context, out var request, out var reason))
                 {
                     return reason;
                 }
 
                 started = true;
-                // Unless the client is throttled, the handler runs up to its first incomplete await before the next request is read.
+                // Unless the client is throttled, the handler runs up to its first incomplete await before the next
+                // request is read.
                 _throttled.StartWhenAllowed(context.ApiKey, (context, request));
             }
             finally

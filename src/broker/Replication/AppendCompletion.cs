@@ -4,15 +4,18 @@ using Milena.Model;
 namespace Milena.Replication;
 
 /// <summary>The result of one append.</summary>
-/// <param name="BaseOffset">The offset of the batch's first record; for a duplicate, that of the original batch; -1 with an error.</param>
+/// <param name="BaseOffset">
+/// The offset of the batch's first record; for a duplicate, that of the original batch; -1 with an error.
+/// </param>
 /// <param name="LogStartOffset">The first offset the partition still holds, -1 with an error.</param>
 /// <param name="LogAppendTimeMs">-1 unless the topic stamps the broker's time.</param>
 /// <param name="Message">A sentence for the client; null without an error, or if the error code says enough.</param>
-public readonly record struct AppendOutcome(ErrorCode Error, long BaseOffset, long LogStartOffset, long LogAppendTimeMs, string? Message = null)
+public readonly record struct AppendOutcome(
+    ErrorCode Error, long BaseOffset, long LogStartOffset, long LogAppendTimeMs, string? Message = null)
 {
     /// <summary>
-    /// The batch was appended, but the leader stopped waiting for its commit. Despite the error it may still be committed, under
-    /// this leader or the next.
+    /// The batch was appended, but the leader stopped waiting for its commit. Despite the error it may still be
+    /// committed, under this leader or the next.
     /// </summary>
     public bool MayBeWritten { get; private init; }
 
@@ -22,15 +25,21 @@ public readonly record struct AppendOutcome(ErrorCode Error, long BaseOffset, lo
 }
 
 /// <summary>The response to one append, which the replica completes once.</summary>
-/// <remarks>An Ask would allocate 1.4 KB. A pool would cost more than it saves, because all processors would share it.</remarks>
+/// <remarks>
+/// An Ask would allocate 1.4 KB. A pool would cost more than it saves, because all processors would share it.
+/// </remarks>
 public sealed class AppendCompletion : IValueTaskSource<AppendOutcome>
 {
     private IDisposable? _batch;
     private ManualResetValueTaskSourceCore<AppendOutcome> _core;
 
-    /// <param name="batch">Disposed as soon as the replica no longer needs the batch's bytes. With acks=all, that is long before the
-    /// response.</param>
-    /// <param name="continuesInline">True if the sender's continuation is so short that the replica's actor may run it.</param>
+    /// <param name="batch">
+    /// Disposed as soon as the replica no longer needs the batch's bytes. With acks=all, that is long before the
+    /// response.
+    /// </param>
+    /// <param name="continuesInline">
+    /// True if the sender's continuation is so short that the replica's actor may run it.
+    /// </param>
     public AppendCompletion(IDisposable? batch = null, bool continuesInline = false)
     {
         _batch = batch;

@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>Appends that build on each other, and have no sequence numbers. Once the replica has rejected one, it rejects all later ones.</summary>
+/// <summary>
+/// Appends that build on each other, and have no sequence numbers. Once the replica has rejected one, it rejects all
+/// later ones.
+/// </summary>
 public sealed class AppendSeries
 {
     /// <summary>Only the replica's actor uses it.</summary>

@@ -3,12 +3,19 @@ using Milena.Platform;
 namespace Milena.Replication;
 
 /// <summary>
-/// Sends the replicas' items to the controller: many items per request, one request at a time, repeated until the controller responds.
+/// Sends the replicas' items to the controller: many items per request, one request at a time, repeated until the
+/// controller responds.
 /// </summary>
 /// <param name="maxBatch">The maximum number of replicas in one request.</param>
-/// <param name="maxBackoff">The longest pause between two attempts. The first pause is 100 ms, and each further one doubles.</param>
-/// <remarks>Thread-safe. A request with an unknown outcome is sent again, so it must be harmless if the controller handles it twice.</remarks>
-internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBatch, TimeSpan maxBackoff, TimeProvider time) : IDisposable
+/// <param name="maxBackoff">
+/// The longest pause between two attempts. The first pause is 100 ms, and each further one doubles.
+/// </param>
+/// <remarks>
+/// Thread-safe. A request with an unknown outcome is sent again, so it must be harmless if the controller handles it
+/// twice.
+/// </remarks>
+internal abstract class ControllerBatches<T>(
+    Func<long?> brokerEpoch, int maxBatch, TimeSpan maxBackoff, TimeProvider time) : IDisposable
     where T : class
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
@@ -23,7 +30,8 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
 
     /// <summary>Sends one request.</summary>
     /// <returns>False if any item has no response yet, for example because the whole request was rejected.</returns>
-    protected abstract Task<bool> RequestAsync(IReadOnlyDictionary<ReplicaId, T> batch, long brokerEpoch, TimeSpan timeout);
+    protected abstract Task<bool> RequestAsync(
+        IReadOnlyDictionary<ReplicaId, T> batch, long brokerEpoch, TimeSpan timeout);
 
     /// <summary>Logs that <paramref name="count"/> items still wait for the controller.</summary>
     protected abstract void Pending(int count, string reason);
@@ -44,7 +52,8 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
             _isSending = true;
         }
 
-        _ = SupervisedLoop.Restarts((error, _) => Pending(_pendingItems.Count, error.Message)).Start(SendAllAsync, _stopped.Token);
+        _ = SupervisedLoop.Restarts((error, _) => Pending(_pendingItems.Count, error.Message))
+            .Start(SendAllAsync, _stopped.Token);
         return replacedItem;
     }
 
@@ -91,7 +100,8 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
             }
             catch (Exception e)
             {
-                // After any failure (no controller, a timeout, a lost connection) all items stay pending and are sent again.
+                // After any failure (no controller, a timeout, a lost connection) all items stay pending and are sent
+                // again.
                 Pending(batch.Count, e.Message);
             }
 

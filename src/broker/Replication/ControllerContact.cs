@@ -3,19 +3,22 @@ using Milena.Settings;
 namespace Milena.Replication;
 
 /// <summary>
-/// Tracks whether this broker is in contact with the metadata quorum. Without contact, it may have been replaced as a partition's
-/// leader without knowing it.
+/// Tracks whether this broker is in contact with the metadata quorum. Without contact, it may have been replaced as a
+/// partition's leader without knowing it.
 /// </summary>
 /// <remarks>
-/// A broker without contact takes no new records and fails the waiting appends. Clients then look for the leader, instead of waiting until their
-/// timeout for a broker that cannot commit. Committed records are still served. Thread-safe.
+/// A broker without contact takes no new records and fails the waiting appends. Clients then look for the leader,
+/// instead of waiting until their timeout for a broker that cannot commit. Committed records are still served.
+/// Thread-safe.
 /// </remarks>
 public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeouts)
 {
     private const long InTouch = long.MinValue;
     private const long Never = long.MinValue;
 
-    /// <summary>A second by default: the time in which new metadata arrives. A stall that short never costs a leadership.</summary>
+    /// <summary>
+    /// A second by default: the time in which new metadata arrives. A stall that short never costs a leadership.
+    /// </summary>
     private readonly TimeSpan _window =
         TimeSpan.FromTicks(Math.Min(timeouts.QuorumRequest.Ticks, timeouts.ControllerContact.Ticks));
 
@@ -46,7 +49,10 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     }
 
     /// <summary>Whether the metadata below an offset holds all that was committed a <see cref="Window"/> ago.</summary>
-    /// <remarks>It needs <see cref="IsRecent"/> too, because a quorum leader that has stalled reports its own old state as current.</remarks>
+    /// <remarks>
+    /// It needs <see cref="IsRecent"/> too, because a quorum leader that has stalled reports its own old state as
+    /// current.
+    /// </remarks>
     internal bool IsCurrent(long appliedEnd)
     {
         if (Volatile.Read(ref _reportedAt) == Never)
@@ -57,12 +63,14 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         var hasAppliedCommitted = IsAppliedAndFresh(_committed) || IsAppliedAndFresh(_earlierCommitted);
         return hasAppliedCommitted && IsRecent;
 
-        bool IsAppliedAndFresh(Committed? report) => report is not null && appliedEnd >= report.EndOffset && time.GetElapsedTime(report.Timestamp) < _window;
+        bool IsAppliedAndFresh(Committed? report) =>
+            report is not null && appliedEnd >= report.EndOffset && time.GetElapsedTime(report.Timestamp) < _window;
     }
 
     /// <summary>Reports the current state of the contact. Call it several times a second.</summary>
     /// <param name="hasLeaderContact">
-    /// Whether this node is the quorum's leader or gets messages directly from it. A leader that only other nodes report does not count.
+    /// Whether this node is the quorum's leader or gets messages directly from it. A leader that only other nodes
+    /// report does not count.
     /// </param>
     public void Observe(bool hasLeaderContact)
     {
@@ -93,12 +101,12 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     }
 
     /// <summary>
-    /// Whether contact with the quorum's leader has lasted for a whole window, and the last contact is within one. If so, no other broker
-    /// has led this broker's partitions for longer than that without its knowledge.
+    /// Whether contact with the quorum's leader has lasted for a whole window, and the last contact is within one. If
+    /// so, no other broker has led this broker's partitions for longer than that without its knowledge.
     /// </summary>
     /// <remarks>
-    /// Also false while the process stalls, and for a window after a stall or a loss of contact (but not after the start). The first reports after a
-    /// gap show the old state, and the replicas need a moment to apply new metadata.
+    /// Also false while the process stalls, and for a window after a stall or a loss of contact (but not after the
+    /// start). The first reports after a gap show the old state, and the replicas need a moment to apply new metadata.
     /// </remarks>
     public bool IsRecent
     {
@@ -111,7 +119,9 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
 
             var inContactSince = Volatile.Read(ref _inContactSince);
             var lastContactAt = Volatile.Read(ref _lastContactAt);
-            return inContactSince != Never && time.GetElapsedTime(lastContactAt) <= _window && time.GetElapsedTime(inContactSince, lastContactAt) >= _window;
+            return inContactSince != Never
+                && time.GetElapsedTime(lastContactAt) <= _window
+                && time.GetElapsedTime(inContactSince, lastContactAt) >= _window;
         }
     }
 

@@ -1,13 +1,17 @@
 namespace Milena.Replication;
 
-/// <summary>Is notified when a partition has something new. Called on the replica actor's thread with a lock held, so it must be quick.</summary>
+/// <summary>
+/// Is notified when a partition has something new. Called on the replica actor's thread with a lock held, so it must be
+/// quick.
+/// </summary>
 public interface IFetchWaiter
 {
     void Wake();
 }
 
 /// <summary>
-/// The requests that wait for more records in one partition. They do not poll: the code that moves the partition's readable end wakes them.
+/// The requests that wait for more records in one partition. They do not poll: the code that moves the partition's
+/// readable end wakes them.
 /// </summary>
 public sealed class FetchWaiters
 {
@@ -33,7 +37,9 @@ public sealed class FetchWaiters
         }
     }
 
-    /// <summary>Wakes all waiters; each checks for itself whether it now has enough. Takes no lock if there are none.</summary>
+    /// <summary>
+    /// Wakes all waiters; each checks for itself whether it now has enough. Takes no lock if there are none.
+    /// </summary>
     public void Wake()
     {
         // The change must be visible before this read, or a first waiter could miss both the change and its wake.
@@ -53,7 +59,9 @@ public sealed class FetchWaiters
     }
 }
 
-/// <summary>One waiting fetch, registered with each of its partitions. A wake that comes before the wait is not lost.</summary>
+/// <summary>
+/// One waiting fetch, registered with each of its partitions. A wake that comes before the wait is not lost.
+/// </summary>
 public sealed class FetchWait : IFetchWaiter
 {
     private TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -75,13 +83,16 @@ public sealed class FetchWait : IFetchWaiter
         static void Complete(object? source) => ((TaskCompletionSource)source!).TrySetResult();
     }
 
-    /// <summary>Call it before checking the partitions again, so that a change during the check ends the next wait.</summary>
+    /// <summary>
+    /// Call it before checking the partitions again, so that a change during the check ends the next wait.
+    /// </summary>
     public void Rearm()
     {
         if (_woken.Task.IsCompleted)
         {
             // A full fence: the partitions must be read after the new source is visible.
-            Interlocked.Exchange(ref _woken, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            Interlocked.Exchange(
+                ref _woken, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         }
     }
 }

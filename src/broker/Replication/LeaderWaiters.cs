@@ -1,6 +1,8 @@
 namespace Milena.Replication;
 
-/// <summary>The requests that wait until this broker leads a partition. A new leader wakes only those of its own partition.</summary>
+/// <summary>
+/// The requests that wait until this broker leads a partition. A new leader wakes only those of its own partition.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class LeaderWaiters(Func<Guid, int, bool> isLeading)
 {
@@ -13,7 +15,11 @@ internal sealed class LeaderWaiters(Func<Guid, int, bool> isLeading)
         var becameLeader = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
-            if (isLeading(partition.TopicId, partition.Partition)) return true;
+            if (isLeading(partition.TopicId, partition.Partition))
+            {
+                return true;
+            }
+
             _waiting.TryAdd(partition, []);
             _waiting[partition].Add(becameLeader);
         }
@@ -23,7 +29,10 @@ internal sealed class LeaderWaiters(Func<Guid, int, bool> isLeading)
         {
             var waiters = _waiting[partition];
             waiters.Remove(becameLeader);
-            if (waiters.Count == 0) _waiting.Remove(partition);
+            if (waiters.Count == 0)
+            {
+                _waiting.Remove(partition);
+            }
         }
 
         return becameLeader.Task.IsCompleted;

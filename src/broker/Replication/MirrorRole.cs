@@ -15,10 +15,12 @@ public sealed record MirrorRole(MirrorState State, int Epoch, bool IsForced)
     public bool AbortsTransactions => State == MirrorState.Sealing && IsForced;
 
     /// <returns>Null for a topic that takes writes.</returns>
-    public static MirrorRole? Of(MirroredTopic? topic) => topic is { IsReadOnly: true } ? new(topic.State, topic.Epoch, topic.IsForced) : null;
+    public static MirrorRole? Of(MirroredTopic? topic) =>
+        topic is { IsReadOnly: true } ? new(topic.State, topic.Epoch, topic.IsForced) : null;
 
     /// <summary>Adjusts a topic's settings for one log that is, or once was, mirrored.</summary>
-    internal static LogSettings AdjustLogSettings(LogSettings settings, MirrorsImage mirrors, Guid topicId, int partition)
+    internal static LogSettings AdjustLogSettings(
+        LogSettings settings, MirrorsImage mirrors, Guid topicId, int partition)
     {
         if (mirrors.Find(topicId) is not { IsReadOnly: true, State: not MirrorState.HandingBack })
         {

@@ -9,7 +9,9 @@ internal sealed class PendingAppends
 
     public int Count => _waiting.Count;
 
-    /// <param name="committedAt">The high watermark at which the append counts as committed: its last offset + 1.</param>
+    /// <param name="committedAt">
+    /// The high watermark at which the append counts as committed: its last offset + 1.
+    /// </param>
     /// <param name="deadlineMs">When the sender's timeout expires.</param>
     public void Add(long committedAt, in AppendOutcome outcome, AppendCompletion reply, long deadlineMs) =>
         _waiting.Enqueue((committedAt, outcome, reply, deadlineMs));
@@ -23,7 +25,10 @@ internal sealed class PendingAppends
         }
     }
 
-    /// <summary>Fails the appends below <paramref name="end"/>. Their records are in the log, but may or may not be committed later.</summary>
+    /// <summary>
+    /// Fails the appends below <paramref name="end"/>. Their records are in the log, but may or may not be committed
+    /// later.
+    /// </summary>
     public void FailUpTo(long end, ErrorCode error)
     {
         while (_waiting.TryPeek(out var next) && next.CommittedAt <= end)
@@ -54,7 +59,9 @@ internal sealed class PendingAppends
         return earliest;
     }
 
-    /// <summary>Fails all appends, because the replica no longer leads or its disk failed. Their records may or may not survive.</summary>
+    /// <summary>
+    /// Fails all appends, because the replica no longer leads or its disk failed. Their records may or may not survive.
+    /// </summary>
     public void FailAll(ErrorCode error)
     {
         while (_waiting.TryDequeue(out var next))

@@ -7,8 +7,8 @@ using Milena.Tier;
 namespace Milena.Replication;
 
 /// <summary>
-/// A partition replica as the rest of the broker sees it. Only its actor writes the log and this state; readers need no lock and
-/// do not use the mailbox.
+/// A partition replica as the rest of the broker sees it. Only its actor writes the log and this state; readers need no
+/// lock and do not use the mailbox.
 /// </summary>
 public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log, IActorRef actor)
 {
@@ -28,17 +28,24 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     public ReplicaId Id { get; } = id;
     public TopicPartition TopicPartition { get; } = topicPartition;
 
-    /// <summary>Replaced by another log with the same records when the replica moves to another directory; the old log is closed then.</summary>
+    /// <summary>
+    /// Replaced by another log with the same records when the replica moves to another directory; the old log is closed
+    /// then.
+    /// </summary>
     public Log Log
     {
         get => Volatile.Read(ref _log);
         internal set => Volatile.Write(ref _log, value);
     }
 
-    /// <summary>The actor's persistent state, by which it truncates and deletes, and by which requests about leader epochs are served.</summary>
+    /// <summary>
+    /// The actor's persistent state, by which it truncates and deletes, and by which requests about leader epochs are
+    /// served.
+    /// </summary>
     /// <remarks>
-    /// The log also writes to the journal's files, together with its records: when a fetched batch begins an epoch, and at a truncation, retention,
-    /// a repair or a move. The state then continues from the journal's head, as from a snapshot. Every read checks that, so the state cannot lag.
+    /// The log also writes to the journal's files, together with its records: when a fetched batch begins an epoch, and
+    /// at a truncation, retention, a repair or a move. The state then continues from the journal's head, as from a
+    /// snapshot. Every read checks that, so the state cannot lag.
     /// </remarks>
     public ReplicaHistory History
     {
@@ -72,12 +79,14 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         internal set => Volatile.Write(ref _leadership, value);
     }
 
-    /// <summary>Set before <see cref="Leadership"/> changes. Null if no other broker has led while this replica ran.</summary>
+    /// <summary>
+    /// Set before <see cref="Leadership"/> changes. Null if no other broker has led while this replica ran.
+    /// </summary>
     internal FormerLeader? FormerLeader { get; set; }
 
     /// <summary>
-    /// True while this follower copies nothing because its disk is short of space. Consumers that have read all its records must not wait here,
-    /// because no more will come.
+    /// True while this follower copies nothing because its disk is short of space. Consumers that have read all its
+    /// records must not wait here, because no more will come.
     /// </summary>
     public bool WaitsForDiskSpace
     {
@@ -93,8 +102,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// True while this broker should lead but has no records, perhaps because its disk was replaced. It waits to learn from tiered storage at which
-    /// offset the partition continues.
+    /// True while this broker should lead but has no records, perhaps because its disk was replaced. It waits to learn
+    /// from tiered storage at which offset the partition continues.
     /// </summary>
     internal bool WaitsForStore
     {
@@ -103,8 +112,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// The <see cref="MirrorRole.Epoch"/> in which this leader takes no more records and all in-sync replicas end where it does; else
-    /// <see cref="NotSealed"/>.
+    /// The <see cref="MirrorRole.Epoch"/> in which this leader takes no more records and all in-sync replicas end where
+    /// it does; else <see cref="NotSealed"/>.
     /// </summary>
     public int SealedEpoch
     {
@@ -113,15 +122,21 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// Consumers may read below it. Exclusive; never moves back while this broker leads. On a follower it is the leader's high watermark, limited to
-    /// the follower's log end offset.
+    /// Consumers may read below it. Exclusive; never moves back while this broker leads. On a follower it is the
+    /// leader's high watermark, limited to the follower's log end offset.
     /// </summary>
     public long HighWatermark => Log.HighWatermark;
 
-    /// <summary>Consumers of committed data may read below it: the high watermark, or the first record of the earliest open transaction.</summary>
+    /// <summary>
+    /// Consumers of committed data may read below it: the high watermark, or the first record of the earliest open
+    /// transaction.
+    /// </summary>
     public long LastStableOffset => Log.LastStableOffset(HighWatermark);
 
-    /// <summary>What the leader has copied to tiered storage; null if this broker does not lead, or has not listed the store yet.</summary>
+    /// <summary>
+    /// What the leader has copied to tiered storage; null if this broker does not lead, or has not listed the store
+    /// yet.
+    /// </summary>
     public TieredPartition? Tier
     {
         get
@@ -132,7 +147,9 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         internal set => Volatile.Write(ref _tier, value);
     }
 
-    /// <summary>The first offset that consumers may read, here or in the tiered storage; -1 where that is not known yet.</summary>
+    /// <summary>
+    /// The first offset that consumers may read, here or in the tiered storage; -1 where that is not known yet.
+    /// </summary>
     public long StartOffset
     {
         get
@@ -147,7 +164,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// Retention may delete local records below this offset. With tiered storage, followers delete only what their leader has deleted.
+    /// Retention may delete local records below this offset. With tiered storage, followers delete only what their
+    /// leader has deleted.
     /// </summary>
     internal long DeletableTo
     {
@@ -164,7 +182,9 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         }
     }
 
-    /// <summary>Raises the high watermark, and wakes the consumers that wait for records. A lower value is ignored.</summary>
+    /// <summary>
+    /// Raises the high watermark, and wakes the consumers that wait for records. A lower value is ignored.
+    /// </summary>
     internal void AdvanceHighWatermark(long highWatermark)
     {
         if (highWatermark > HighWatermark)
@@ -175,12 +195,16 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>Publishes what the leader knows of each follower; empty while this broker does not lead.</summary>
-    internal void PublishFollowers(KeyValuePair<int, FollowerProgress>[] followers) => Volatile.Write(ref _followers, followers);
+    internal void PublishFollowers(KeyValuePair<int, FollowerProgress>[] followers) =>
+        Volatile.Write(ref _followers, followers);
 
     /// <param name="journalHead">What the journal held when the state was computed.</param>
-    internal void PublishHistory(ReplicaHistory state, ReplicaHistory journalHead) => Volatile.Write(ref _history, new PublishedHistory(state, journalHead));
+    internal void PublishHistory(ReplicaHistory state, ReplicaHistory journalHead) =>
+        Volatile.Write(ref _history, new PublishedHistory(state, journalHead));
 
-    /// <summary>Where a leader epoch, or the largest known epoch below it, ends in this replica (KIP-101, KIP-279).</summary>
+    /// <summary>
+    /// Where a leader epoch, or the largest known epoch below it, ends in this replica (KIP-101, KIP-279).
+    /// </summary>
     public EpochEnd EndOffsetForEpoch(int epoch)
     {
         // The end first: an end that is read later may lie in an epoch that the history does not have yet.
@@ -207,15 +231,21 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         return FollowerProgress.Unknown;
     }
 
-    /// <summary>The lowest log end offset of the followers that have fetched since the given time; <c>long.MaxValue</c> if there are none.</summary>
+    /// <summary>
+    /// The lowest log end offset of the followers that have fetched since the given time; <c>long.MaxValue</c> if there
+    /// are none.
+    /// </summary>
     internal long SlowestFollowerEnd(long sinceMs) => Volatile.Read(ref _followers)
         .Where(follower => follower.Value.LogEndOffset >= 0 && follower.Value.LastFetchMs >= sinceMs)
         .Select(follower => follower.Value.LogEndOffset).DefaultIfEmpty(long.MaxValue).Min();
 
     /// <summary>
-    /// The lowest log start offset of the partition's replicas, as far as this leader knows; -1 while a replica has not reported it.
+    /// The lowest log start offset of the partition's replicas, as far as this leader knows; -1 while a replica has not
+    /// reported it.
     /// </summary>
-    /// <param name="counts">Whether a broker's replica counts. A broker that is down reports nothing, and should be left out.</param>
+    /// <param name="counts">
+    /// Whether a broker's replica counts. A broker that is down reports nothing, and should be left out.
+    /// </param>
     public long LowWatermark(Func<int, bool> counts)
     {
         var lowest = Log.LogStartOffset;
@@ -231,16 +261,19 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// Completes with true when everything below an offset is committed, or with false when this broker no longer leads in that epoch.
+    /// Completes with true when everything below an offset is committed, or with false when this broker no longer leads
+    /// in that epoch.
     /// </summary>
     public Task<bool> WhenCommittedAsync(long offset, int leaderEpoch) =>
         WaitWhileLeadingAsync(() => HighWatermark >= offset, leaderEpoch, CancellationToken.None);
 
     /// <summary>
-    /// Completes with true when the replicas have deleted everything below an offset, or with false when this broker no longer leads in that epoch.
+    /// Completes with true when the replicas have deleted everything below an offset, or with false when this broker no
+    /// longer leads in that epoch.
     /// </summary>
     /// <param name="counts"><inheritdoc cref="LowWatermark" path="/param[@name='counts']"/></param>
-    public Task<bool> WhenDeletedAsync(long offset, int leaderEpoch, Func<int, bool> counts, CancellationToken cancelled) =>
+    public Task<bool> WhenDeletedAsync(
+        long offset, int leaderEpoch, Func<int, bool> counts, CancellationToken cancelled) =>
         WaitWhileLeadingAsync(() => LowWatermark(counts) >= offset, leaderEpoch, cancelled);
 
     /// <param name="condition">The condition, checked whenever <see cref="Waiters"/> are woken.</param>
@@ -273,7 +306,8 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     }
 
     /// <summary>
-    /// Like <see cref="CheckLeader"/>, for a request that any replica may serve. A follower may serve it if its leader is known (KIP-392).
+    /// Like <see cref="CheckLeader"/>, for a request that any replica may serve. A follower may serve it if its leader
+    /// is known (KIP-392).
     /// </summary>
     public ErrorCode CheckReplica(int currentLeaderEpoch)
     {
@@ -286,7 +320,9 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
         return error;
     }
 
-    /// <summary>Whether a request that knows <paramref name="currentLeaderEpoch"/> (-1: none) may be served here (KIP-320).</summary>
+    /// <summary>
+    /// Whether a request that knows <paramref name="currentLeaderEpoch"/> (-1: none) may be served here (KIP-320).
+    /// </summary>
     public ErrorCode CheckLeader(int currentLeaderEpoch)
     {
         var leadership = Leadership;

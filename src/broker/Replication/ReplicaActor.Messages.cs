@@ -12,14 +12,16 @@ public sealed partial class ReplicaActor
 
     /// <summary>Take the role that the committed metadata assigns: leader in this epoch, or follower.</summary>
     /// <param name="Mirror">Null for a topic that takes writes.</param>
-    public sealed record Assign(PartitionRegistration Registration, LogSettings Settings, int MinInSyncReplicas, MirrorRole? Mirror = null)
+    public sealed record Assign(
+        PartitionRegistration Registration, LogSettings Settings, int MinInSyncReplicas, MirrorRole? Mirror = null)
         : INoSerializationVerificationNeeded;
 
     /// <summary>A log directory failed: serve nothing from there.</summary>
     public sealed record GoOffline(string Path) : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// The replica's copy in another directory has caught up, and the controller has accepted the move: replace the log with the copy.
+    /// The replica's copy in another directory has caught up, and the controller has accepted the move: replace the log
+    /// with the copy.
     /// </summary>
     internal sealed record Move(ReplicaMove Copy) : INoSerializationVerificationNeeded;
 
@@ -27,7 +29,9 @@ public sealed partial class ReplicaActor
     /// <param name="End">The offset after the last record in the store; 0 if it has none.</param>
     internal sealed record StoreEnds(long End) : INoSerializationVerificationNeeded;
 
-    /// <summary>The topic is deleted, or the replica assigned elsewhere: give up the log, which the sender then deletes.</summary>
+    /// <summary>
+    /// The topic is deleted, or the replica assigned elsewhere: give up the log, which the sender then deletes.
+    /// </summary>
     public sealed record Retire(TaskCompletionSource Reply) : INoSerializationVerificationNeeded, IAwaited
     {
         /// <summary>A stopped replica has already released its log.</summary>
@@ -37,25 +41,36 @@ public sealed partial class ReplicaActor
     // To a leader
 
     /// <summary>Append one validated batch; <paramref name="Reply"/> is completed exactly once.</summary>
-    /// <param name="Batch">The base offset and leader epoch are written into it. It must not change until the reply releases it.</param>
+    /// <param name="Batch">
+    /// The base offset and leader epoch are written into it. It must not change until the reply releases it.
+    /// </param>
     /// <param name="Acks">
-    /// 0: when it is in the log; 1: when it is also flushed as <c>flush.messages</c> demands; -1: when it is below the high watermark.
+    /// 0: when it is in the log; 1: when it is also flushed as <c>flush.messages</c> demands; -1: when it is below the
+    /// high watermark.
     /// </param>
     /// <param name="TimeoutMs">How long the append may wait to be flushed or committed.</param>
     /// <param name="LeaderEpoch">
-    /// Append only in this leader epoch, because the state that the batch is based on may not hold in a later one. Any epoch for clients.
+    /// Append only in this leader epoch, because the state that the batch is based on may not hold in a later one. Any
+    /// epoch for clients.
     /// </param>
     /// <param name="Origin">The kind of sender, which decides what the log checks.</param>
     /// <param name="Entry">As for <see cref="Log.Append"/>.</param>
     public sealed record Append(
-        Memory<byte> Batch, short Acks, AppendCompletion Reply, int TimeoutMs = Append.DefaultTimeoutMs, int LeaderEpoch = Append.AnyEpoch,
-        AppendOrigin Origin = AppendOrigin.Client, long Entry = Append.AnyTransaction) : INoSerializationVerificationNeeded, IAwaited
+        Memory<byte> Batch,
+        short Acks,
+        AppendCompletion Reply,
+        int TimeoutMs = Append.DefaultTimeoutMs,
+        int LeaderEpoch = Append.AnyEpoch,
+        AppendOrigin Origin = AppendOrigin.Client,
+        long Entry = Append.AnyTransaction) : INoSerializationVerificationNeeded, IAwaited
     {
         public const int DefaultTimeoutMs = 30_000;
         public const int AnyEpoch = -1;
         public const long AnyTransaction = Storage.Log.AnyTransaction;
 
-        /// <summary>The log end offset that the batch must continue, unless the log already has it. Null for any.</summary>
+        /// <summary>
+        /// The log end offset that the batch must continue, unless the log already has it. Null for any.
+        /// </summary>
         public long? AtOffset { get; init; }
 
         /// <summary>Null for a plain append.</summary>
@@ -73,11 +88,18 @@ public sealed partial class ReplicaActor
         public void Undelivered() => Reply.TrySetException(new InvalidOperationException("The replica has ended."));
     }
 
-    /// <summary>A follower's fetch shows that it holds everything below an offset. Its log was checked and does not diverge from this log.</summary>
+    /// <summary>
+    /// A follower's fetch shows that it holds everything below an offset. Its log was checked and does not diverge from
+    /// this log.
+    /// </summary>
     /// <param name="BrokerEpoch">The follower's incarnation.</param>
-    /// <param name="LeaderEpoch">The leader epoch in which the fetch was checked; the message is invalid in a later epoch.</param>
+    /// <param name="LeaderEpoch">
+    /// The leader epoch in which the fetch was checked; the message is invalid in a later epoch.
+    /// </param>
     /// <param name="LogStartOffset">The first offset that the follower still holds.</param>
-    /// <param name="LeaderEndOffset">The leader's log end offset at the time of the fetch. More appends may have come before this message.</param>
+    /// <param name="LeaderEndOffset">
+    /// The leader's log end offset at the time of the fetch. More appends may have come before this message.
+    /// </param>
     public sealed record FollowerFetched(
         int Follower, long BrokerEpoch, int LeaderEpoch, long FetchOffset, long LogStartOffset, long LeaderEndOffset)
         : INoSerializationVerificationNeeded;
@@ -91,18 +113,33 @@ public sealed partial class ReplicaActor
     /// <summary>The controller's response to a proposal of this leader.</summary>
     public sealed record IsrResponded(IsrProposal Proposal, IsrResponse Response) : INoSerializationVerificationNeeded;
 
-    /// <summary>Append batches of the mirror's source at their offsets, and follow the source's log start offset.</summary>
-    /// <param name="EndOffset">The log end offset that the batches continue. They are rejected if the log ends elsewhere.</param>
-    /// <param name="Batches">May be empty. The leader epoch is written into them, and they must not change until the reply.</param>
-    /// <param name="Reply">NOT_LEADER_OR_FOLLOWER if the role or the end has changed. Not completed if the actor stops first.</param>
+    /// <summary>
+    /// Append batches of the mirror's source at their offsets, and follow the source's log start offset.
+    /// </summary>
+    /// <param name="EndOffset">
+    /// The log end offset that the batches continue. They are rejected if the log ends elsewhere.
+    /// </param>
+    /// <param name="Batches">
+    /// May be empty. The leader epoch is written into them, and they must not change until the reply.
+    /// </param>
+    /// <param name="Reply">
+    /// NOT_LEADER_OR_FOLLOWER if the role or the end has changed. Not completed if the actor stops first.
+    /// </param>
     public sealed record AppendMirrored(
-        int LeaderEpoch, long EndOffset, Memory<byte> Batches, long LogStartOffset, TaskCompletionSource<AppendOutcome> Reply)
+        int LeaderEpoch,
+        long EndOffset,
+        Memory<byte> Batches,
+        long LogStartOffset,
+        TaskCompletionSource<AppendOutcome> Reply)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Drop all records and begin where the source's log does, which is beyond the end of this one.</summary>
-    public sealed record BeginMirrored(int LeaderEpoch, long Offset, TaskCompletionSource<AppendOutcome> Reply) : INoSerializationVerificationNeeded
+    public sealed record BeginMirrored(int LeaderEpoch, long Offset, TaskCompletionSource<AppendOutcome> Reply)
+        : INoSerializationVerificationNeeded
     {
-        /// <summary>The log end offset that the sender has seen. The message is rejected if the log ends elsewhere.</summary>
+        /// <summary>
+        /// The log end offset that the sender has seen. The message is rejected if the log ends elsewhere.
+        /// </summary>
         public long EndOffset { get; init; }
     }
 
@@ -110,7 +147,9 @@ public sealed partial class ReplicaActor
 
     /// <summary>Append the batches of the leader's fetch response.</summary>
     /// <param name="At">Where the fetch began.</param>
-    /// <param name="Batches">The bytes as they are in the leader's log; may be empty. They must not change until the reply.</param>
+    /// <param name="Batches">
+    /// The bytes as they are in the leader's log; may be empty. They must not change until the reply.
+    /// </param>
     /// <param name="HighWatermark">The leader's high watermark.</param>
     /// <param name="LogStartOffset">The leader's log start offset.</param>
     /// <param name="Reply">Not completed if the actor stops first.</param>
@@ -118,21 +157,28 @@ public sealed partial class ReplicaActor
         FetchPosition At, ReadOnlyMemory<byte> Batches, long HighWatermark, long LogStartOffset,
         TaskCompletionSource<FollowResult> Reply) : INoSerializationVerificationNeeded;
 
-    /// <summary>This log diverges from the leader's: drop the records that the leader does not have (KIP-279, KIP-595).</summary>
+    /// <summary>
+    /// This log diverges from the leader's: drop the records that the leader does not have (KIP-279, KIP-595).
+    /// </summary>
     /// <param name="Epoch">The largest epoch that the leader has and that is not above this log's last one.</param>
     /// <param name="EndOffset">Where that epoch ends in the leader's log.</param>
     public sealed record Truncate(FetchPosition At, int Epoch, long EndOffset, TaskCompletionSource<FollowResult> Reply)
         : INoSerializationVerificationNeeded;
 
     /// <summary>
-    /// Start the log again at <paramref name="LeaderLogStartOffset"/>. The leader does not hold the fetched offset, or holds earlier records
-    /// that this empty log lacks.
+    /// Start the log again at <paramref name="LeaderLogStartOffset"/>. The leader does not hold the fetched offset, or
+    /// holds earlier records that this empty log lacks.
     /// </summary>
-    public sealed record StartOver(FetchPosition At, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
+    public sealed record StartOver(
+        FetchPosition At, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>Adopt the leader's <see cref="Log.PurgedOffset"/>, which differs from the one under which this log has copied so far.</summary>
-    internal sealed record AdoptPurged(FetchPosition At, long PurgedOffset, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
+    /// <summary>
+    /// Adopt the leader's <see cref="Log.PurgedOffset"/>, which differs from the one under which this log has copied so
+    /// far.
+    /// </summary>
+    internal sealed record AdoptPurged(
+        FetchPosition At, long PurgedOffset, long LeaderLogStartOffset, TaskCompletionSource<FollowResult> Reply)
         : INoSerializationVerificationNeeded;
 
     /// <summary>The log's disk has enough free space again: continue copying.</summary>

@@ -9,16 +9,17 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// One partition replica. As leader, it orders the appends and completes each when its acks are satisfied. As follower, it appends what a
-/// fetcher gets from the leader.
+/// One partition replica. As leader, it orders the appends and completes each when its acks are satisfied. As follower,
+/// it appends what a fetcher gets from the leader.
 /// </summary>
 /// <remarks>
-/// The only writer of its log. It appends directly in its handler: Akka persists only <see cref="ReplicaFact"/> events, never record bytes. A disk
-/// error takes the replica offline, and with it the other replicas of that log directory. They return KAFKA_STORAGE_ERROR until the node restarts.
-/// If a shortage interrupts the log, the actor stops, and the manager starts another one when it has reopened the log.
+/// The only writer of its log. It appends directly in its handler: Akka persists only <see cref="ReplicaFact"/> events,
+/// never record bytes. A disk error takes the replica offline, and with it the other replicas of that log directory.
+/// They return KAFKA_STORAGE_ERROR until the node restarts. If a shortage interrupts the log, the actor stops, and the
+/// manager starts another one when it has reopened the log.
 /// <para>
-/// The actor chooses the next <see cref="ReplicaState"/>, and passes all other work to the classes in the folder <c>Roles</c>. They run only in its
-/// handlers, and each uses only those that are created before it.
+/// The actor chooses the next <see cref="ReplicaState"/>, and passes all other work to the classes in the folder
+/// <c>Roles</c>. They run only in its handlers, and each uses only those that are created before it.
 /// </para>
 /// </remarks>
 public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
@@ -72,7 +73,8 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
 
     private string DirectoryPath => Path.GetDirectoryName(_replica.Log.Folder)!;
 
-    public static Props Props(ReplicaHost host, ReplicaId id) => Akka.Actor.Props.CreateBy(new Factory(host, id)).WithDispatcher(Dispatcher);
+    public static Props Props(ReplicaHost host, ReplicaId id) =>
+        Akka.Actor.Props.CreateBy(new Factory(host, id)).WithDispatcher(Dispatcher);
 
     protected override void OnRecover(object message)
     {
@@ -86,7 +88,9 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         }
     }
 
-    /// <remarks>A switch, because Akka would build a table of handlers for each replica. The most frequent messages are first.</remarks>
+    /// <remarks>
+    /// A switch, because Akka would build a table of handlers for each replica. The most frequent messages are first.
+    /// </remarks>
     protected override void OnCommand(object message)
     {
         switch (message)
@@ -128,14 +132,20 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
             default: Unhandled(message); return;
         }
 
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     }
 
     protected override bool AroundReceive(Receive receive, object message)
     {
         try
         {
-            if (message is not Append) _appends.AppendGathered();
+            if (message is not Append)
+            {
+                _appends.AppendGathered();
+            }
         }
         catch
         {
@@ -180,19 +190,26 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     }
 
     /// <summary>
-    /// The controller does not replace a replica whose directory works, so it must not go offline. If the replica is still needed, a new actor
-    /// starts with the current log.
+    /// The controller does not replace a replica whose directory works, so it must not go offline. If the replica is
+    /// still needed, a new actor starts with the current log.
     /// </summary>
     private void StopForRestart()
     {
         Context.Stop(Self);
         // The manager waits for the first role before it reopens the log, or deletes it for a new topic with this name.
-        if (_replica.Leadership == Leadership.None) _host.Directory.AnnounceStartFailed(_replica.Id);
+        if (_replica.Leadership == Leadership.None)
+        {
+            _host.Directory.AnnounceStartFailed(_replica.Id);
+        }
     }
 
     private void OnLogInterrupted()
     {
-        if (!_host.LogDirectories.MustReopen(_replica.Log)) return;
+        if (!_host.LogDirectories.MustReopen(_replica.Log))
+        {
+            return;
+        }
+
         _logger.Warning("{0} is opened again, because a shortage has interrupted a change: {1}",
             _replica.TopicPartition, _replica.Log.Failure!.Message);
         StopForRestart();
@@ -214,7 +231,11 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     private void OnAssign(Assign assign)
     {
         var registration = assign.Registration;
-        if (_role.IsOffline || registration.LeaderEpoch < _role.Epoch) return;
+        if (_role.IsOffline || registration.LeaderEpoch < _role.Epoch)
+        {
+            return;
+        }
+
         if (_host.LogDirectories.MustReopen(_replica.Log))
         {
             StopForRestart();
@@ -227,18 +248,32 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         // Only a follower of another broker waits for disk space.
         var followsAnotherBroker = !isElected && registration.Leader != PartitionRegistration.NoLeader;
         _replica.WaitsForDiskSpace &= followsAnotherBroker;
-        if (registration.LeaderEpoch > _role.Epoch) _host.Assignments.WithdrawStepDown(_replica.Id);
+        if (registration.LeaderEpoch > _role.Epoch)
+        {
+            _host.Assignments.WithdrawStepDown(_replica.Id);
+        }
+
         _host.Moves.ReportDirectory(_replica);
         _host.Moves.Resume(_replica);
         _replica.Log.UpdateSettings(assign.Settings);
-        if (assign.Settings.KeyIndex) _host.KeyIndexes.Track(_replica);
+        if (assign.Settings.KeyIndex)
+        {
+            _host.KeyIndexes.Track(_replica);
+        }
+
         _role.Mirror = assign.Mirror;
         _tierRecovery.Cancel();
         _repairs.CancelTakeover();
         _repairs.MarkCompleteIfProven(registration);
 
-        if (isElected) LeadWhenReady(assign);
-        else BecomeFollower(registration);
+        if (isElected)
+        {
+            LeadWhenReady(assign);
+        }
+        else
+        {
+            BecomeFollower(registration);
+        }
 
         _repairs.OnRepairDue();
         _role.NotifyChanged();
@@ -258,7 +293,10 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     /// <param name="assign">The assignment of a pending leader whose wait has ended; null if there is none.</param>
     private void ResumeAssignment(Assign? assign)
     {
-        if (assign is not null) OnAssign(assign);
+        if (assign is not null)
+        {
+            OnAssign(assign);
+        }
     }
 
     private void BecomeFollower(PartitionRegistration registration)
@@ -309,8 +347,9 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     }
 
     /// <summary>
-    /// Whether the log is empty and the metadata does not name its directory yet. Such a replica must not lead: if that disk were missing at the next
-    /// start, the replica would look new and lead without its records. The controller's decision arrives as another <see cref="Assign"/>.
+    /// Whether the log is empty and the metadata does not name its directory yet. Such a replica must not lead: if that
+    /// disk were missing at the next start, the replica would look new and lead without its records. The controller's
+    /// decision arrives as another <see cref="Assign"/>.
     /// </summary>
     private bool IsNewInUnknownDirectory(PartitionRegistration registration) =>
         _replica.Log.LogEndOffset == 0
@@ -342,7 +381,10 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     /// <summary>Checks the path, because the replica may have moved out of the failed directory meanwhile.</summary>
     private void OnGoOffline(GoOffline failed)
     {
-        if (DirectoryPath == failed.Path) _role.GoOffline();
+        if (DirectoryPath == failed.Path)
+        {
+            _role.GoOffline();
+        }
     }
 
     private void OnRetire(Retire retire)
@@ -356,7 +398,10 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     private void RunSuspended<T>(Func<T, Task> handler, T message) => RunTask(async () =>
     {
         await handler(message);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     });
 
     /// <summary>What holds after each message. The log checks its own invariants.</summary>
@@ -364,9 +409,15 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
     {
         _role.CheckInvariants();
         var log = _replica.Log;
-        if (log.Failure is not null) return;
-        // Only committed records are deleted. A repair may also give up lost records that the high watermark has not passed yet.
-        Invariant.Check(log.LogStartOffset <= _replica.LastStableOffset || log.LogStartOffset == _repairs.RepairedStartOffset);
+        if (log.Failure is not null)
+        {
+            return;
+        }
+
+        // Only committed records are deleted. A repair may also give up lost records that the high watermark has not
+        // passed yet.
+        Invariant.Check(
+            log.LogStartOffset <= _replica.LastStableOffset || log.LogStartOffset == _repairs.RepairedStartOffset);
     }
 
     /// <summary>Akka's own factory searches for the constructor by reflection, for each actor.</summary>

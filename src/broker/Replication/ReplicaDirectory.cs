@@ -3,9 +3,12 @@ using Milena.Platform;
 
 namespace Milena.Replication;
 
-/// <summary>The replicas that run on this broker, found without asking an actor: produce and fetch requests start here.</summary>
+/// <summary>
+/// The replicas that run on this broker, found without asking an actor: produce and fetch requests start here.
+/// </summary>
 /// <remarks>
-/// Replicas are keyed by topic id, because a deleted topic and a new topic with the same name may both have replicas here for a moment. Thread-safe.
+/// Replicas are keyed by topic id, because a deleted topic and a new topic with the same name may both have replicas
+/// here for a moment. Thread-safe.
 /// </remarks>
 public sealed class ReplicaDirectory
 {
@@ -16,12 +19,14 @@ public sealed class ReplicaDirectory
     public ReplicaDirectory() => _leaderWaiters = new LeaderWaiters(IsLeading);
 
     /// <summary>
-    /// Raised when a replica's role changes or the replica is removed. Runs on the replica actor's thread, so handlers must only
-    /// forward it and return.
+    /// Raised when a replica's role changes or the replica is removed. Runs on the replica actor's thread, so handlers
+    /// must only forward it and return.
     /// </summary>
     public event Action<Replica>? LeadershipChanged;
 
-    /// <summary>Raised when a replica's actor ends before its first role, because it has no log. Runs on the actor's thread.</summary>
+    /// <summary>
+    /// Raised when a replica's actor ends before its first role, because it has no log. Runs on the actor's thread.
+    /// </summary>
     internal event Action<ReplicaId>? StartFailed;
 
     /// <summary>The signal of <see cref="ReplicaHost.NextChange"/>.</summary>
@@ -38,8 +43,11 @@ public sealed class ReplicaDirectory
     /// <summary>Whether this broker serves the partition as its leader.</summary>
     public bool IsLeading(Guid topicId, int partition) => Find(topicId, partition) is { Leadership.IsLeader: true };
 
-    /// <summary>Completes when this broker has become leader of each of the partitions; false when that took too long.</summary>
-    public async Task<bool> WhenLeadingAsync(IReadOnlyCollection<(Guid TopicId, int Partition)> partitions, TimeSpan timeout, TimeProvider time)
+    /// <summary>
+    /// Completes when this broker has become leader of each of the partitions; false when that took too long.
+    /// </summary>
+    public async Task<bool> WhenLeadingAsync(
+        IReadOnlyCollection<(Guid TopicId, int Partition)> partitions, TimeSpan timeout, TimeProvider time)
     {
         using var timedOut = new CancellationTokenSource(timeout, time);
         // Replicas start in order, so few are left to wait for after the last one.
@@ -59,7 +67,11 @@ public sealed class ReplicaDirectory
     {
         _replicas[GetReplicaKey(replica)] = replica;
         LeadershipChanged?.Invoke(replica);
-        if (replica.Leadership.IsLeader) _leaderWaiters.Wake(GetReplicaKey(replica));
+        if (replica.Leadership.IsLeader)
+        {
+            _leaderWaiters.Wake(GetReplicaKey(replica));
+        }
+
         Changed.Notify();
     }
 
@@ -82,5 +94,6 @@ public sealed class ReplicaDirectory
     /// <summary>Null if no actor of the replica has stopped while it was leader.</summary>
     internal InterruptedLeadership? FindInterruptedLeadership(ReplicaId id) => _interrupted.GetValueOrDefault(id);
 
-    private static (Guid TopicId, int Partition) GetReplicaKey(Replica replica) => (replica.Id.TopicId, replica.Id.Partition);
+    private static (Guid TopicId, int Partition) GetReplicaKey(Replica replica) =>
+        (replica.Id.TopicId, replica.Id.Partition);
 }

@@ -9,7 +9,9 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
-/// <summary>The entry point to this broker's replicas: creates the components that all replicas share, and stops them in order.</summary>
+/// <summary>
+/// The entry point to this broker's replicas: creates the components that all replicas share, and stops them in order.
+/// </summary>
 /// <remarks>This class only connects the components; each is documented in its own file.</remarks>
 public sealed class ReplicaHost : IDisposable
 {
@@ -58,12 +60,16 @@ public sealed class ReplicaHost : IDisposable
         Contact = new ControllerContact(time, Settings.Timeouts);
         Followers = FollowerLiveness.Of(Settings, time);
         FollowerBrokers = new FollowerBrokers(Metadata.BrokerOf, Followers.IsSilent);
-        LeaderThrottle = ReplicationThrottle.Leading(brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));
-        FollowerThrottle = ReplicationThrottle.Following(brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));
-        Fetchers = new ReplicaFetchers(new FetcherContext(brokerId, Settings, connector, Metadata.BrokerOf, Logs, FollowerThrottle, time, logger));
+        LeaderThrottle = ReplicationThrottle.Leading(
+            brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));
+        FollowerThrottle = ReplicationThrottle.Following(
+            brokerId, new ReplicationQuota(time, Settings.QuotaWindows, Settings.QuotaWindow));
+        Fetchers = new ReplicaFetchers(
+            new FetcherContext(brokerId, Settings, connector, Metadata.BrokerOf, Logs, FollowerThrottle, time, logger));
         Proposals = new IsrProposals(brokerId, () => Metadata.BrokerEpoch, controller, time, logger);
         Assignments = new DirectoryAssignments(brokerId, () => Metadata.BrokerEpoch, controller, time, logger);
-        Moves = new ReplicaMoves(Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
+        Moves = new ReplicaMoves(
+            Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
         _moveRequests = new MoveRequests(Metadata, Directory, directories, _cordons, Lost, Moves);
         _compaction = new LogCompaction(directories, metadata, configs, GetSlowestFollowerOffset, time, logger);
         var peers = new PeerReplicas(Metadata, Settings, connector, time);
@@ -74,7 +80,8 @@ public sealed class ReplicaHost : IDisposable
         if (tierStore is not null)
         {
             var quotas = new TierQuotas(configs, time);
-            Tiers = new TierMaintenance(Directory, Contact, tierStore, quotas, Settings.TierInterval, time, RecordTime, logger);
+            Tiers = new TierMaintenance(
+                Directory, Contact, tierStore, quotas, Settings.TierInterval, time, RecordTime, logger);
         }
 
         foreach (var (path, error) in directories.Failures)
@@ -83,8 +90,10 @@ public sealed class ReplicaHost : IDisposable
         }
 
         directories.Failed += OnDirectoryFailed;
-        directories.Interrupted += partition => Find(partition)?.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);
-        directories.Damaged += log => Find(log.TopicPartition)?.Actor.Tell(ReplicaActor.RepairDue.Instance, ActorRefs.NoSender);
+        directories.Interrupted += partition =>
+            Find(partition)?.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);
+        directories.Damaged += log =>
+            Find(log.TopicPartition)?.Actor.Tell(ReplicaActor.RepairDue.Instance, ActorRefs.NoSender);
     }
 
     public int BrokerId => Metadata.BrokerId;
@@ -105,7 +114,9 @@ public sealed class ReplicaHost : IDisposable
 
     public TimeProvider Time { get; }
 
-    /// <summary>The clock by which records and groups expire. It equals <see cref="Time"/>, except in tests that move it.</summary>
+    /// <summary>
+    /// The clock by which records and groups expire. It equals <see cref="Time"/>, except in tests that move it.
+    /// </summary>
     public TimeProvider RecordTime { get; }
 
     public ControllerContact Contact { get; }
@@ -151,19 +162,25 @@ public sealed class ReplicaHost : IDisposable
 
     internal ShortageWarnings ShortageWarnings { get; }
 
-    /// <summary>Milliseconds since this object was created, by a monotonic clock: lag and timeouts must not follow jumps of the wall clock.</summary>
+    /// <summary>
+    /// Milliseconds since this object was created, by a monotonic clock: lag and timeouts must not follow jumps of the
+    /// wall clock.
+    /// </summary>
     internal long NowMs => (long)Time.GetElapsedTime(_startedAt).TotalMilliseconds;
 
     /// <summary>
-    /// Completes when a replica's role, offsets, settings, followers or damage may have changed, when a log was copied, moved or deleted, when
-    /// a log directory has failed, or when new broker settings apply.
+    /// Completes when a replica's role, offsets, settings, followers or damage may have changed, when a log was copied,
+    /// moved or deleted, when a log directory has failed, or when new broker settings apply.
     /// </summary>
     internal Task NextChange() => Directory.Changed.Next();
 
     /// <summary>Notes that a fetch from a follower's registered incarnation has arrived, for any partition.</summary>
     public void RecordFetchFrom(int follower) => Followers.RecordFetch(follower);
 
-    /// <summary>This broker's replica of a partition, found by the topic's name in the committed metadata; null if there is none.</summary>
+    /// <summary>
+    /// This broker's replica of a partition, found by the topic's name in the committed metadata; null if there is
+    /// none.
+    /// </summary>
     public Replica? Find(TopicPartition partition) =>
         Metadata.Current.FindTopic(partition.Topic) is { } topic ? Directory.Find(topic.Id, partition.Partition) : null;
 
@@ -182,8 +199,8 @@ public sealed class ReplicaHost : IDisposable
     public ErrorCode MoveReplica(TopicPartition partition, string path) => _moveRequests.Begin(partition, path);
 
     /// <summary>
-    /// Opens every log of every directory. The committed metadata must be up to date by then, because partitions that it does not assign to
-    /// this broker are set aside.
+    /// Opens every log of every directory. The committed metadata must be up to date by then, because partitions that
+    /// it does not assign to this broker are set aside.
     /// </summary>
     /// <param name="threads"><inheritdoc cref="LoadedLogs.Load" path="/param[@name='threads']"/></param>
     public void LoadLogs(int threads)
@@ -191,7 +208,8 @@ public sealed class ReplicaHost : IDisposable
         Logs.Load(threads);
         foreach (var id in Lost.Find())
         {
-            // The heartbeat reports a failed directory. The assignment must stay: it tells a move's source from its target.
+            // The heartbeat reports a failed directory. The assignment must stay: it tells a move's source from its
+            // target.
             var assigned = Metadata.RegistrationOf(id)!.DirectoryOf(BrokerId);
             var hasFailed = LogDirectories.Offline.Any(directory => directory.Identity.DirectoryId == assigned);
             if (!hasFailed && BrokerOf(BrokerId) is { } self && self.IsOnline(assigned))
@@ -207,7 +225,9 @@ public sealed class ReplicaHost : IDisposable
         Tiers?.Start();
     }
 
-    /// <summary>Asks the controller to go on without a replica that cannot write for now, if others are in sync.</summary>
+    /// <summary>
+    /// Asks the controller to go on without a replica that cannot write for now, if others are in sync.
+    /// </summary>
     internal void StepDown(ReplicaId id)
     {
         if (Metadata.RegistrationOf(id) is { Isr.Length: > 1 } registration && registration.Isr.Contains(BrokerId))
@@ -216,21 +236,28 @@ public sealed class ReplicaHost : IDisposable
         }
     }
 
-    /// <summary>Applies the broker-wide settings. Called for the first metadata image and whenever settings change.</summary>
-    /// <remarks>The settings of a topic reach its logs through their replicas (<see cref="ReplicaActor.Assign"/>).</remarks>
+    /// <summary>
+    /// Applies the broker-wide settings. Called for the first metadata image and whenever settings change.
+    /// </summary>
+    /// <remarks>
+    /// The settings of a topic reach its logs through their replicas (<see cref="ReplicaActor.Assign"/>).
+    /// </remarks>
     internal void ApplyBrokerSettings(MetadataImage image)
     {
         LeaderThrottle.Follow(image, _configs);
         FollowerThrottle.Follow(image, _configs);
         Moves.Quota.BytesPerSecond =
-            long.Parse(_configs.BrokerValue(image, "replica.alter.log.dirs.io.max.bytes.per.second")!, CultureInfo.InvariantCulture);
+            long.Parse(
+                _configs.BrokerValue(image, "replica.alter.log.dirs.io.max.bytes.per.second")!,
+                CultureInfo.InvariantCulture);
         Tiers?.Quotas.ApplySettings(image);
         Fetchers.ThrottleChanged();
         Directory.Changed.Notify();
     }
 
     /// <summary>
-    /// Stops the communication with other brokers and the controller, and the moves between directories. The replicas stay as they are.
+    /// Stops the communication with other brokers and the controller, and the moves between directories. The replicas
+    /// stay as they are.
     /// </summary>
     public void StopCommunication()
     {
@@ -241,7 +268,10 @@ public sealed class ReplicaHost : IDisposable
         Repairs.Stop();
     }
 
-    /// <summary>The directories that are below their reserve, or can take no file. Blocks on the disk once a shortage has occurred.</summary>
+    /// <summary>
+    /// The directories that are below their reserve, or can take no file. Blocks on the disk once a shortage has
+    /// occurred.
+    /// </summary>
     public IEnumerable<string> FindFullDirectories()
     {
         var belowReserve = DiskSpace.Shortages.Select(shortage => shortage.Directory);
@@ -251,7 +281,8 @@ public sealed class ReplicaHost : IDisposable
         }
 
         var online = LogDirectories.All.Except(LogDirectories.Offline);
-        return belowReserve.Union(online.Where(directory => directory.IsTooFullForFile()).Select(directory => directory.FullPath));
+        return belowReserve.Union(
+            online.Where(directory => directory.IsTooFullForFile()).Select(directory => directory.FullPath));
     }
 
     /// <inheritdoc cref="ReplicaLogs.Close"/>
@@ -262,7 +293,8 @@ public sealed class ReplicaHost : IDisposable
     }
 
     /// <summary>
-    /// Stops the replicas' threads after their running disk operations have finished. The logs stay open, and nothing more is written.
+    /// Stops the replicas' threads after their running disk operations have finished. The logs stay open, and nothing
+    /// more is written.
     /// </summary>
     public void Dispose()
     {
@@ -276,8 +308,8 @@ public sealed class ReplicaHost : IDisposable
     }
 
     /// <summary>
-    /// The cleaner keeps tombstones from this offset on. Otherwise a follower that needs longer than <c>delete.retention.ms</c> to copy a compacted
-    /// log would have to start again, for ever.
+    /// The cleaner keeps tombstones from this offset on. Otherwise a follower that needs longer than
+    /// <c>delete.retention.ms</c> to copy a compacted log would have to start again, for ever.
     /// </summary>
     private long GetSlowestFollowerOffset(Log log)
     {

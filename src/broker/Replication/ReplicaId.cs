@@ -6,12 +6,14 @@ namespace Milena.Replication;
 public readonly record struct ReplicaId(Guid TopicId, int Partition, int BrokerId)
 {
     /// <summary>
-    /// All replicas of a broker form one shard. Starting 5,000 replicas takes half a second this way, and minutes with a shard per replica.
+    /// All replicas of a broker form one shard. Starting 5,000 replicas takes half a second this way, and minutes with
+    /// a shard per replica.
     /// </summary>
     public string ShardId => BrokerId.ToString(CultureInfo.InvariantCulture);
 
     /// <summary><c>topicId/partition@brokerId</c>, the topic id as 32 hex digits.</summary>
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{TopicId:N}/{Partition}@{BrokerId}");
+    public override string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{TopicId:N}/{Partition}@{BrokerId}");
 
     public static bool TryParse(string text, out ReplicaId id)
     {

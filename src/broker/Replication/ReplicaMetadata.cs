@@ -5,7 +5,9 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>What the committed metadata says about this broker and its replicas. Each call reads the current image.</summary>
+/// <summary>
+/// What the committed metadata says about this broker and its replicas. Each call reads the current image.
+/// </summary>
 /// <remarks>Safe for several threads.</remarks>
 public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigResolver configs)
 {
@@ -22,7 +24,8 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
     public BrokerRegistration? BrokerOf(int id) => store.Current.Brokers.GetValueOrDefault(id);
 
     /// <summary>The registration of a replica's partition, null where the partition does not exist.</summary>
-    public PartitionRegistration? RegistrationOf(ReplicaId id) => store.Current.FindTopic(id.TopicId)?.Find(id.Partition);
+    public PartitionRegistration? RegistrationOf(ReplicaId id) =>
+        store.Current.FindTopic(id.TopicId)?.Find(id.Partition);
 
     /// <summary>The replica's partition by its topic's name, null where the partition does not exist.</summary>
     public TopicPartition? PartitionOf(ReplicaId id)
@@ -54,7 +57,8 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
         return MirrorRole.AdjustLogSettings(settings, image.Mirrors, topic.Id, partition.Partition);
     }
 
-    public bool AllowsUncleanElection(string topic) => bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);
+    public bool AllowsUncleanElection(string topic) =>
+        bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);
 
     /// <param name="image">The same image from which the ISR is taken, because leaders compare the two.</param>
     public int MinInSyncReplicasOf(MetadataImage image, string topic) => _settings.MinInSyncReplicas(image, topic);

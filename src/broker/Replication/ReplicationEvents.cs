@@ -14,7 +14,10 @@ internal static partial class ReplicationEvents
         "{Partition}: the metadata does not place it here; its records were set aside in {Folder}, which nothing deletes")]
     public static partial void StraySetAside(ILogger logger, TopicPartition partition, string folder);
 
-    [LoggerMessage(3, LogLevel.Warning, "{Folder} was set aside as a stray by an earlier start; delete it when its records are not wanted")]
+    [LoggerMessage(
+        3,
+        LogLevel.Warning,
+        "{Folder} was set aside as a stray by an earlier start; delete it when its records are not wanted")]
     public static partial void StrayKept(ILogger logger, string folder);
 
     [LoggerMessage(4, LogLevel.Error, "{Path}: the checkpoints cannot be written")]
@@ -23,20 +26,30 @@ internal static partial class ReplicationEvents
     [LoggerMessage(5, LogLevel.Warning, "Broker {Leader} cannot be fetched from: {Reason}; tried again until it can")]
     public static partial void LeaderLost(ILogger logger, int leader, string reason);
 
-    [LoggerMessage(6, LogLevel.Debug, "{Partition}: the fetch from leader {Leader} in epoch {Epoch} at offset {Offset} failed: {Error} {Reason}")]
+    [LoggerMessage(
+        6,
+        LogLevel.Debug,
+        "{Partition}: the fetch from leader {Leader} in epoch {Epoch} at offset {Offset} failed: {Error} {Reason}")]
     public static partial void FetchFailed(
         ILogger logger, TopicPartition partition, int leader, int epoch, long offset, ErrorCode error, string? reason);
 
-    [LoggerMessage(7, LogLevel.Warning, "Changes of the in-sync replicas of {Count} partitions wait for the controller: {Reason}")]
+    [LoggerMessage(
+        7, LogLevel.Warning, "Changes of the in-sync replicas of {Count} partitions wait for the controller: {Reason}")]
     public static partial void IsrProposalsFailed(ILogger logger, int count, string reason);
 
-    [LoggerMessage(8, LogLevel.Warning, "The log directories of {Count} replicas are not reported to the controller yet: {Reason}")]
+    [LoggerMessage(
+        8,
+        LogLevel.Warning,
+        "The log directories of {Count} replicas are not reported to the controller yet: {Reason}")]
     public static partial void AssignmentsFailed(ILogger logger, int count, string reason);
 
-    [LoggerMessage(9, LogLevel.Error, "The records of {Count} partitions that this node should hold are in none of its log directories: "
-        + "{Partitions}. They are not served from here. "
-        + "Start the node again with the directory that holds them; or, if it is gone, accept the loss: "
-        + "kafka-leader-election --election-type unclean --topic NAME --partition NUMBER")]
+    [LoggerMessage(
+        9,
+        LogLevel.Error,
+        "The records of {Count} partitions that this node should hold are in none of its log directories: "
+            + "{Partitions}. They are not served from here. "
+            + "Start the node again with the directory that holds them; or, if it is gone, accept the loss: "
+            + "kafka-leader-election --election-type unclean --topic NAME --partition NUMBER")]
     public static partial void ReplicasLost(ILogger logger, int count, string partitions);
 
     [LoggerMessage(20, LogLevel.Error,
@@ -47,8 +60,10 @@ internal static partial class ReplicationEvents
     [LoggerMessage(10, LogLevel.Information, "{Partition}: moves from {Source} to {Target}")]
     public static partial void MoveBegins(ILogger logger, TopicPartition partition, string source, string target);
 
-    [LoggerMessage(11, LogLevel.Information, "{Partition}: has moved from {Source} to {Target}, up to offset {LogEndOffset}")]
-    public static partial void Moved(ILogger logger, TopicPartition partition, string source, string target, long logEndOffset);
+    [LoggerMessage(
+        11, LogLevel.Information, "{Partition}: has moved from {Source} to {Target}, up to offset {LogEndOffset}")]
+    public static partial void Moved(
+        ILogger logger, TopicPartition partition, string source, string target, long logEndOffset);
 
     [LoggerMessage(12, LogLevel.Error, "{Partition}: does not move to {Target}: {Reason}")]
     public static partial void MoveFailed(ILogger logger, TopicPartition partition, string target, string reason);
@@ -67,33 +82,53 @@ internal static partial class ReplicationEvents
     [LoggerMessage(16, LogLevel.Error, "{Path}: its disk has {Free} MiB free, and {Setting} keeps {Reserve} MiB. "
         + "Clients can read what lies there and write nothing more until {Enough} MiB are free: "
         + "lower the retention of large topics, or enlarge the disk")]
-    public static partial void DiskIsShort(ILogger logger, string path, long free, long reserve, string setting, long enough);
+    public static partial void DiskIsShort(
+        ILogger logger, string path, long free, long reserve, string setting, long enough);
 
-    [LoggerMessage(17, LogLevel.Information, "{Path}: its disk has {Free} MiB free, which is enough for {Setting}. Clients can write again")]
+    [LoggerMessage(
+        17,
+        LogLevel.Information,
+        "{Path}: its disk has {Free} MiB free, which is enough for {Setting}. Clients can write again")]
     public static partial void DiskHasSpace(ILogger logger, string path, long free, string setting);
 
-    [LoggerMessage(18, LogLevel.Warning, "{Directories}: the log directory began empty, without meta.properties, and {Count} partitions "
-        + "had their records in one that this node no longer has: {Partitions}. "
-        + "If the disk is only not mounted, stop the node, mount it, and start the node again. "
-        + "Otherwise the records are copied from other replicas, where there are any")]
+    [LoggerMessage(
+        18,
+        LogLevel.Warning,
+        "{Directories}: the log directory began empty, without meta.properties, and {Count} partitions "
+            + "had their records in one that this node no longer has: {Partitions}. "
+            + "If the disk is only not mounted, stop the node, mount it, and start the node again. "
+            + "Otherwise the records are copied from other replicas, where there are any")]
     public static partial void DirectoryEmptied(ILogger logger, string directories, int count, string partitions);
 
-    [LoggerMessage(21, LogLevel.Error, "{Folder}: the old copy of a moved replica cannot be deleted. The next start tries again")]
+    [LoggerMessage(
+        21, LogLevel.Error, "{Folder}: the old copy of a moved replica cannot be deleted. The next start tries again")]
     public static partial void FolderStays(ILogger logger, string folder, Exception error);
 
-    [LoggerMessage(22, LogLevel.Information, "{Partition}: the segment at offset {BaseOffset} is replaced, and can be read again")]
+    [LoggerMessage(
+        22, LogLevel.Information, "{Partition}: the segment at offset {BaseOffset} is replaced, and can be read again")]
     public static partial void Repaired(ILogger logger, TopicPartition partition, long baseOffset);
 
-    [LoggerMessage(23, LogLevel.Warning, "{Partition}: offsets {First} to {Last} were missing here, and are copied from broker {Source}")]
+    [LoggerMessage(
+        23,
+        LogLevel.Warning,
+        "{Partition}: offsets {First} to {Last} were missing here, and are copied from broker {Source}")]
     public static partial void CaughtUp(ILogger logger, TopicPartition partition, long first, long last, int source);
 
-    [LoggerMessage(24, LogLevel.Error, "{Partition}: the records at offsets {First} to {Last} are lost, and consumers skip them: {Reason}")]
-    public static partial void RecordsLost(ILogger logger, TopicPartition partition, long first, long last, string reason);
+    [LoggerMessage(
+        24,
+        LogLevel.Error,
+        "{Partition}: the records at offsets {First} to {Last} are lost, and consumers skip them: {Reason}")]
+    public static partial void RecordsLost(
+        ILogger logger, TopicPartition partition, long first, long last, string reason);
 
-    [LoggerMessage(25, LogLevel.Warning, "{Partition}: its folder is gone, and held records up to offset {EndOffset} at the last checkpoint")]
+    [LoggerMessage(
+        25,
+        LogLevel.Warning,
+        "{Partition}: its folder is gone, and held records up to offset {EndOffset} at the last checkpoint")]
     public static partial void FolderMissing(ILogger logger, TopicPartition partition, long endOffset);
 
-    [LoggerMessage(26, LogLevel.Warning, "{Folder}: the topic id in partition.metadata was damaged, and is written again")]
+    [LoggerMessage(
+        26, LogLevel.Warning, "{Folder}: the topic id in partition.metadata was damaged, and is written again")]
     public static partial void TopicIdRepaired(ILogger logger, string folder);
 
     [LoggerMessage(27, LogLevel.Warning,
@@ -109,7 +144,10 @@ internal static partial class ReplicationEvents
     [LoggerMessage(30, LogLevel.Error, "{TopicPartition}: the key index has failed")]
     public static partial void KeyIndexFailed(ILogger logger, TopicPartition topicPartition, Exception error);
 
-    [LoggerMessage(40, LogLevel.Warning, "Work on logs fails until a shortage ends (failures since the last such line: {Failures}). {Reason}")]
+    [LoggerMessage(
+        40,
+        LogLevel.Warning,
+        "Work on logs fails until a shortage ends (failures since the last such line: {Failures}). {Reason}")]
     public static partial void ResourceIsShort(ILogger logger, int failures, string reason);
 
     [LoggerMessage(41, LogLevel.Warning, "{TopicPartition}: the move to another log directory begins again: {Reason}")]

@@ -3,7 +3,9 @@ using Milena.Metrics;
 
 namespace Milena.Replication;
 
-/// <summary>What clients have written to the partitions of a topic that this broker leads, and read from them, since it started.</summary>
+/// <summary>
+/// What clients have written to the partitions of a topic that this broker leads, and read from them, since it started.
+/// </summary>
 public sealed class TopicTraffic
 {
     public Count RecordsIn { get; } = new();

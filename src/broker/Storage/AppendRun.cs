@@ -2,8 +2,14 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Small batches of clients that a leader appends with one write. The log must not change otherwise until <see cref="Write"/>.</summary>
-/// <remarks>It takes only batches that <see cref="Log.Append"/> would append too, and leaves the log untouched until they are written.</remarks>
+/// <summary>
+/// Small batches of clients that a leader appends with one write. The log must not change otherwise until
+/// <see cref="Write"/>.
+/// </summary>
+/// <remarks>
+/// It takes only batches that <see cref="Log.Append"/> would append too, and leaves the log untouched until they are
+/// written.
+/// </remarks>
 public sealed class AppendRun : IDisposable
 {
     /// <summary>Copying a larger batch costs more than the system call that it saves.</summary>
@@ -30,13 +36,31 @@ public sealed class AppendRun : IDisposable
     public bool TryAdd(Span<byte> batch, out AppendResult result)
     {
         result = default;
-        if (batch.Length > Math.Min(MaxBatchBytes, MaxBytes - _bytes.Length)) return false;
-        if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || header.SizeInBytes != batch.Length) return false;
-        if (header.IsControl || header.IsTransactional) return false;
-        if (header.HasProducerId && !IsInSequence(header)) return false;
+        if (batch.Length > Math.Min(MaxBatchBytes, MaxBytes - _bytes.Length))
+        {
+            return false;
+        }
+
+        if (RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None || header.SizeInBytes != batch.Length)
+        {
+            return false;
+        }
+
+        if (header.IsControl || header.IsTransactional)
+        {
+            return false;
+        }
+
+        if (header.HasProducerId && !IsInSequence(header))
+        {
+            return false;
+        }
 
         header = _appender.Stamp(batch, header, _leaderEpoch, _recordCount);
-        if (!_appender.ContinuesActiveSegment(header, _bytes.Length)) return false;
+        if (!_appender.ContinuesActiveSegment(header, _bytes.Length))
+        {
+            return false;
+        }
 
         if (header.HasProducerId)
         {
@@ -56,7 +80,10 @@ public sealed class AppendRun : IDisposable
         try
         {
             _appender.AppendStamped(_bytes.Span);
-            if (Invariant.Enabled) _checkInvariants();
+            if (Invariant.Enabled)
+            {
+                _checkInvariants();
+            }
         }
         finally
         {

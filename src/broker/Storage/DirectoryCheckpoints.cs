@@ -3,11 +3,13 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// The checkpoint files of a log directory. They keep four offsets per log: recovery point, log start offset, high watermark and cleaned offset.
+/// The checkpoint files of a log directory. They keep four offsets per log: recovery point, log start offset, high
+/// watermark and cleaned offset.
 /// </summary>
 /// <remarks>
-/// The files have Kafka's format and identify a partition by topic name, which a later topic may reuse. So a new log gets its name only after the
-/// entries of an earlier log with that name are removed (<see cref="RemoveStaleEntries"/>). Thread-safe.
+/// The files have Kafka's format and identify a partition by topic name, which a later topic may reuse. So a new log
+/// gets its name only after the entries of an earlier log with that name are removed
+/// (<see cref="RemoveStaleEntries"/>). Thread-safe.
 /// </remarks>
 /// <param name="logs">Returns the logs that the directory holds now.</param>
 internal sealed class DirectoryCheckpoints(LogEnvironment environment, string directory, Func<IEnumerable<Log>> logs)
@@ -23,7 +25,11 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
     /// <summary>The checkpointed state of a partition's log, from which its recovery starts.</summary>
     public LogRecovery GetRecoveryState(TopicPartition partition, bool cleanShutdown) => new(
-        cleanShutdown, _recoveryPoints.GetOffset(partition), _logStartOffsets.GetOffset(partition), _highWatermarks.GetOffset(partition), _cleanedOffsets.GetOffset(partition),
+        cleanShutdown,
+        _recoveryPoints.GetOffset(partition),
+        _logStartOffsets.GetOffset(partition),
+        _highWatermarks.GetOffset(partition),
+        _cleanedOffsets.GetOffset(partition),
         _recoveryPoints.IsLost)
     {
         IsReplica = true,
@@ -33,17 +39,21 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
     /// <summary>The offset up to which each partition had durable or committed records, as last written.</summary>
     public IEnumerable<KeyValuePair<TopicPartition, long>> KnownEnds =>
-        _recoveryPoints.Offsets.Concat(_highWatermarks.Offsets).AggregateBy(entry => entry.Key, 0L, (end, entry) => Math.Max(end, entry.Value));
+        _recoveryPoints.Offsets.Concat(_highWatermarks.Offsets)
+            .AggregateBy(entry => entry.Key, 0L, (end, entry) => Math.Max(end, entry.Value));
 
     /// <summary>
-    /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a log without an entry
-    /// has nothing durable yet.
+    /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a
+    /// log without an entry has nothing durable yet.
     /// </summary>
     public void ReplaceLostRecoveryPoints()
     {
         lock (_writeLock)
         {
-            if (_recoveryPoints.IsLost) WriteRecoveryPoints();
+            if (_recoveryPoints.IsLost)
+            {
+                WriteRecoveryPoints();
+            }
         }
     }
 
@@ -53,10 +63,25 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     {
         lock (_writeLock)
         {
-            if (_recoveryPoints.HasEntry(partition)) WriteRecoveryPoints();
-            if (_logStartOffsets.HasEntry(partition)) WriteLogStartOffsets();
-            if (_highWatermarks.HasEntry(partition)) WriteHighWatermarks();
-            if (_cleanedOffsets.HasEntry(partition)) WriteCleanedOffsets();
+            if (_recoveryPoints.HasEntry(partition))
+            {
+                WriteRecoveryPoints();
+            }
+
+            if (_logStartOffsets.HasEntry(partition))
+            {
+                WriteLogStartOffsets();
+            }
+
+            if (_highWatermarks.HasEntry(partition))
+            {
+                WriteHighWatermarks();
+            }
+
+            if (_cleanedOffsets.HasEntry(partition))
+            {
+                WriteCleanedOffsets();
+            }
         }
     }
 
@@ -75,59 +100,100 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     {
         lock (_writeLock)
         {
-            if (!_highWatermarks.IsCurrent(logs(), log => log.HighWatermark)) WriteHighWatermarks();
-            if (!_recoveryPoints.IsCurrent(logs(), log => log.RecoveryPoint)) WriteRecoveryPoints();
+            if (!_highWatermarks.IsCurrent(logs(), log => log.HighWatermark))
+            {
+                WriteHighWatermarks();
+            }
+
+            if (!_recoveryPoints.IsCurrent(logs(), log => log.RecoveryPoint))
+            {
+                WriteRecoveryPoints();
+            }
+
             // Always written, so that an idle node notices a failed disk too.
             WriteLogStartOffsets();
         }
     }
 
     /// <summary>
-    /// Lowers the checkpoints that are above the log's offsets. Call it after a truncation and before the next append: otherwise the next start would
-    /// treat the new records as durable, committed or compacted, or skip them.
+    /// Lowers the checkpoints that are above the log's offsets. Call it after a truncation and before the next append:
+    /// otherwise the next start would treat the new records as durable, committed or compacted, or skip them.
     /// </summary>
     public void LowerAfterTruncation(Log log)
     {
         lock (_writeLock)
         {
-            if (_recoveryPoints.GetOffset(log.TopicPartition) > log.RecoveryPoint) WriteRecoveryPoints();
-            if (_logStartOffsets.GetOffset(log.TopicPartition) > log.LogStartOffset) WriteLogStartOffsets();
-            if (_highWatermarks.GetOffset(log.TopicPartition) > log.HighWatermark) WriteHighWatermarks();
-            if (_cleanedOffsets.GetOffset(log.TopicPartition) > log.CleanedOffset) WriteCleanedOffsets();
+            if (_recoveryPoints.GetOffset(log.TopicPartition) > log.RecoveryPoint)
+            {
+                WriteRecoveryPoints();
+            }
+
+            if (_logStartOffsets.GetOffset(log.TopicPartition) > log.LogStartOffset)
+            {
+                WriteLogStartOffsets();
+            }
+
+            if (_highWatermarks.GetOffset(log.TopicPartition) > log.HighWatermark)
+            {
+                WriteHighWatermarks();
+            }
+
+            if (_cleanedOffsets.GetOffset(log.TopicPartition) > log.CleanedOffset)
+            {
+                WriteCleanedOffsets();
+            }
         }
     }
 
-    /// <summary>Writes the cleaned offsets. Call it after a log was compacted, so that compaction continues from there after a restart.</summary>
+    /// <summary>
+    /// Writes the cleaned offsets. Call it after a log was compacted, so that compaction continues from there after a
+    /// restart.
+    /// </summary>
     public void PersistCleanedOffsets()
     {
-        lock (_writeLock) WriteCleanedOffsets();
+        lock (_writeLock)
+        {
+            WriteCleanedOffsets();
+        }
     }
 
-    /// <summary>Makes the log start offset durable. Many logs whose start offsets moved at the same time share one write.</summary>
+    /// <summary>
+    /// Makes the log start offset durable. Many logs whose start offsets moved at the same time share one write.
+    /// </summary>
     public void PersistStart(Log log)
     {
         lock (_writeLock)
         {
-            if (log.PersistedStartOffset < log.LogStartOffset) WriteLogStartOffsets();
+            if (log.PersistedStartOffset < log.LogStartOffset)
+            {
+                WriteLogStartOffsets();
+            }
         }
     }
 
-    /// <summary>Stops all further writes, because the directory may be opened again at once, even by this process.</summary>
+    /// <summary>
+    /// Stops all further writes, because the directory may be opened again at once, even by this process.
+    /// </summary>
     /// <returns>False if it was already closed.</returns>
     public bool Close()
     {
         lock (_writeLock)
         {
-            if (_closed) return false;
+            if (_closed)
+            {
+                return false;
+            }
 
             _closed = true;
             return true;
         }
     }
 
-    private void WriteRecoveryPoints() => Write(_recoveryPoints, logs().Select(log => KeyValuePair.Create(log.TopicPartition, log.RecoveryPoint)));
+    private void WriteRecoveryPoints() =>
+        Write(_recoveryPoints, logs().Select(log => KeyValuePair.Create(log.TopicPartition, log.RecoveryPoint)));
 
-    private void WriteHighWatermarks() => Write(_highWatermarks, logs().Select(log => KeyValuePair.Create(log.TopicPartition, log.HighWatermark)));
+    private void WriteHighWatermarks() =>
+        Write(_highWatermarks, logs().Select(log => KeyValuePair.Create(log.TopicPartition, log.HighWatermark)));
 
     private void WriteCleanedOffsets()
     {
@@ -137,22 +203,37 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         Write(_cleanedOffsets, entries);
     }
 
-    /// <summary>Writes an entry only for logs whose start offset is above the base offset of their first segment.</summary>
+    /// <summary>
+    /// Writes an entry only for logs whose start offset is above the base offset of their first segment.
+    /// </summary>
     private void WriteLogStartOffsets()
     {
-        if (_closed) return;
-        var starts = logs().Where(log => log.HasStartToCheckpoint).Select(log => (Log: log, Offset: log.LogStartOffset)).ToList();
+        if (_closed)
+        {
+            return;
+        }
+
+        var starts = logs()
+            .Where(log => log.HasStartToCheckpoint)
+            .Select(log => (Log: log, Offset: log.LogStartOffset))
+            .ToList();
         var entries = starts
             .Where(start => start.Offset > start.Log.FirstSegmentOffset)
             .Select(start => KeyValuePair.Create(start.Log.TopicPartition, start.Offset));
         Write(_logStartOffsets, entries);
 
-        foreach (var (log, offset) in starts) log.OnStartCheckpointed(offset);
+        foreach (var (log, offset) in starts)
+        {
+            log.OnStartCheckpointed(offset);
+        }
     }
 
     private void Write(Checkpoint checkpoint, IEnumerable<KeyValuePair<TopicPartition, long>> offsets)
     {
-        if (!_closed) checkpoint.Write(offsets);
+        if (!_closed)
+        {
+            checkpoint.Write(offsets);
+        }
     }
 
     /// <summary>One checkpoint file and its content.</summary>
@@ -185,11 +266,19 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
         public bool IsCurrent(IEnumerable<Log> logs, Func<Log, long> offsetOf)
         {
-            if (!_hasLastWriteSucceeded || _writtenOffsets is not { } written) return false;
+            if (!_hasLastWriteSucceeded || _writtenOffsets is not { } written)
+            {
+                return false;
+            }
+
             var count = 0;
             foreach (var log in logs)
             {
-                if (!written.TryGetValue(log.TopicPartition, out var offset) || offset != offsetOf(log)) return false;
+                if (!written.TryGetValue(log.TopicPartition, out var offset) || offset != offsetOf(log))
+                {
+                    return false;
+                }
+
                 count++;
             }
             return count == written.Count;
@@ -199,7 +288,11 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         {
             // A log that is replaced during the enumeration may appear twice.
             var newOffsets = new Dictionary<TopicPartition, long>(_writtenOffsets?.Count ?? 0);
-            foreach (var (partition, offset) in offsets) newOffsets[partition] = offset;
+            foreach (var (partition, offset) in offsets)
+            {
+                newOffsets[partition] = offset;
+            }
+
             _hasLastWriteSucceeded = false;
             try
             {
@@ -211,8 +304,13 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
             }
             catch
             {
-                // The file has the old offsets or the new ones. Assume the higher of each, so that none that must be lowered or removed is missed.
-                foreach (var (partition, offset) in Offsets) newOffsets[partition] = Math.Max(offset, newOffsets.GetValueOrDefault(partition));
+                // The file has the old offsets or the new ones. Assume the higher of each, so that none that must be
+                // lowered or removed is missed.
+                foreach (var (partition, offset) in Offsets)
+                {
+                    newOffsets[partition] = Math.Max(offset, newOffsets.GetValueOrDefault(partition));
+                }
+
                 _writtenOffsets = newOffsets;
                 throw;
             }

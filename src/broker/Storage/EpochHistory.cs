@@ -3,7 +3,9 @@ using System.Collections.Immutable;
 namespace Milena.Storage;
 
 /// <summary>The start offset of each leader epoch of a log, oldest first. Immutable, no I/O.</summary>
-/// <remarks>Two values are equal if they share one array. An operation that changes nothing returns an equal value.</remarks>
+/// <remarks>
+/// Two values are equal if they share one array. An operation that changes nothing returns an equal value.
+/// </remarks>
 public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
 {
     public static EpochHistory Empty { get; } = new([]);
@@ -28,11 +30,18 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
     public EpochHistory TruncateFromEnd(long endOffset)
     {
         var keptCount = Starts.Length;
-        while (keptCount > 0 && Starts[keptCount - 1].StartOffset >= endOffset) keptCount--;
+        while (keptCount > 0 && Starts[keptCount - 1].StartOffset >= endOffset)
+        {
+            keptCount--;
+        }
+
         return keptCount == Starts.Length ? this : new(Starts[..keptCount]);
     }
 
-    /// <summary>Moves the start of the epoch that covers <paramref name="startOffset"/> to that offset, and removes earlier epochs.</summary>
+    /// <summary>
+    /// Moves the start of the epoch that covers <paramref name="startOffset"/> to that offset, and removes earlier
+    /// epochs.
+    /// </summary>
     public EpochHistory TruncateFromStart(long startOffset)
     {
         var index = FindCoveringEpochIndex(startOffset);
@@ -50,12 +59,20 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
     /// <summary>Where <paramref name="epoch"/>, or the largest known epoch below it, ends.</summary>
     public EpochEnd EndOf(int epoch, long logEndOffset)
     {
-        if (Starts.IsEmpty || epoch < 0 || epoch > Starts[^1].Epoch) return EpochEnd.Unknown;
+        if (Starts.IsEmpty || epoch < 0 || epoch > Starts[^1].Epoch)
+        {
+            return EpochEnd.Unknown;
+        }
+
         // From the end, because followers ask for the latest epoch with every fetch.
         var endOffset = logEndOffset;
         for (var index = Starts.Length - 1; index >= 0; index--)
         {
-            if (Starts[index].Epoch <= epoch) return new EpochEnd(Starts[index].Epoch, endOffset);
+            if (Starts[index].Epoch <= epoch)
+            {
+                return new EpochEnd(Starts[index].Epoch, endOffset);
+            }
+
             endOffset = Starts[index].StartOffset;
         }
         // An epoch that is older than the whole list ends where the list begins.
@@ -75,8 +92,14 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
         while (low <= high)
         {
             var middle = (low + high) >>> 1;
-            if (Starts[middle].StartOffset <= offset) low = middle + 1;
-            else high = middle - 1;
+            if (Starts[middle].StartOffset <= offset)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle - 1;
+            }
         }
         return high;
     }

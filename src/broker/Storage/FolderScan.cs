@@ -55,7 +55,8 @@ internal sealed record FolderScan(
                 partitions.Add(partition, folder);
             }
         }
-        return new FolderScan(partitions, futures.ToImmutable(), toDelete.ToImmutable(), stray.ToImmutable(), unknown.ToImmutable());
+        return new FolderScan(
+            partitions, futures.ToImmutable(), toDelete.ToImmutable(), stray.ToImmutable(), unknown.ToImmutable());
     }
 
     private static bool HasPlainName(string folder) => TopicPartition.TryParse(Path.GetFileName(folder), out _);

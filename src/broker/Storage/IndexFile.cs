@@ -3,17 +3,21 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Storage;
 
-/// <summary>A file of fixed-size entries in ascending order of one field, the key. All indexes of a segment use it.</summary>
+/// <summary>
+/// A file of fixed-size entries in ascending order of one field, the key. All indexes of a segment use it.
+/// </summary>
 /// <remarks>
-/// The newest entries of an active segment (at most one block) are in memory; older entries are in the file. The newest are written when the segment
-/// is sealed, flushed or closed; after a crash the index is rebuilt from the log. A lookup does a binary search in the file until the remaining range
-/// fits into one block on the stack, and then reads that block at once. There is one writer. Readers need no lock, because entries in memory never
-/// change: after a truncation, readers keep the old array.
+/// The newest entries of an active segment (at most one block) are in memory; older entries are in the file. The newest
+/// are written when the segment is sealed, flushed or closed; after a crash the index is rebuilt from the log. A lookup
+/// does a binary search in the file until the remaining range fits into one block on the stack, and then reads that
+/// block at once. There is one writer. Readers need no lock, because entries in memory never change: after a
+/// truncation, readers keep the old array.
 /// </remarks>
 /// <param name="keyBytes">4 or 8: a big-endian integer.</param>
 /// <param name="keyAt">The position of the key within an entry.</param>
 /// <param name="mayBeMissing">Whether an index without entries needs no file.</param>
-internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int keyBytes, int keyAt = 0, bool mayBeMissing = false) : IDisposable
+internal sealed class IndexFile(
+    IDisk disk, string path, int entryBytes, int keyBytes, int keyAt = 0, bool mayBeMissing = false) : IDisposable
 {
     private const int FirstCapacity = 8;
     private const int BlockBytes = 4096;
@@ -31,18 +35,25 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     // After a failed write, the file may hold a part of the entries that follow the persisted ones.
     private bool _mayHaveTornEnd;
 
-    // True while a lost index is rebuilt. The file's length is then not a multiple of the entry size, so that after a crash the next process does not
-    // mistake the partial index for a complete one.
+    // True while a lost index is rebuilt. The file's length is then not a multiple of the entry size, so that after a
+    // crash the next process does not mistake the partial index for a complete one.
     private bool _isBeingRebuilt;
 
     public int Count => _tail.Count;
     public string Path => _file.Path;
     public int SizeInBytes => Count * entryBytes;
 
-    /// <summary>Takes the entry count from the file's length. False if the file is missing or does not hold a whole number of entries.</summary>
+    /// <summary>
+    /// Takes the entry count from the file's length. False if the file is missing or does not hold a whole number of
+    /// entries.
+    /// </summary>
     public bool TryOpenSealed()
     {
-        if (!disk.FileExists(Path)) return false;
+        if (!disk.FileExists(Path))
+        {
+            return false;
+        }
+
         var length = disk.FileLength(Path);
         _persistedCount = (int)(length / entryBytes);
         _tail = Tail.CreateSealed(_persistedCount);
@@ -52,13 +63,19 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     /// <summary>Lets more entries be appended.</summary>
     public void MakeWritable()
     {
-        if (_writable) return;
+        if (_writable)
+        {
+            return;
+        }
+
         _tail = ReadTail(Count);
         _writable = true;
     }
 
     /// <summary>Discards all entries, including those in the file, whose content may be invalid.</summary>
-    /// <param name="rebuild">The segment already holds records. The index counts as incomplete until it is sealed or flushed.</param>
+    /// <param name="rebuild">
+    /// The segment already holds records. The index counts as incomplete until it is sealed or flushed.
+    /// </param>
     public void MakeEmptyAndWritable(bool rebuild = false)
     {
         lock (_persistLock)
@@ -83,14 +100,22 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     {
         var tail = _tail;
         var position = (tail.Count - tail.First) * entryBytes;
-        if (position == tail.Entries.Length) position = EnsureCapacity(ref tail);
+        if (position == tail.Entries.Length)
+        {
+            position = EnsureCapacity(ref tail);
+        }
+
         entry.CopyTo(tail.Entries.AsSpan(position));
         tail.Count++;
     }
 
     public void Truncate(int count)
     {
-        if (count >= Count) return;
+        if (count >= Count)
+        {
+            return;
+        }
+
         lock (_persistLock)
         {
             // New entries go to a new array, so that a reader can finish with the old one.
@@ -104,14 +129,23 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             }
 
             _writable = true;
-            if (_persistedCount <= count && !_mayHaveTornEnd) return;
+            if (_persistedCount <= count && !_mayHaveTornEnd)
+            {
+                return;
+            }
+
             _persistedCount = Math.Min(_persistedCount, count);
             _file.SetLength((long)_persistedCount * entryBytes);
         }
     }
 
-    /// <summary>Reads entries from <paramref name="index"/> on: as many as fit, either from the file or from memory.</summary>
-    /// <returns>The number of entries. An entry that a concurrent truncation removed reads as zeros, which mean the segment's start.</returns>
+    /// <summary>
+    /// Reads entries from <paramref name="index"/> on: as many as fit, either from the file or from memory.
+    /// </summary>
+    /// <returns>
+    /// The number of entries. An entry that a concurrent truncation removed reads as zeros, which mean the segment's
+    /// start.
+    /// </returns>
     public int Read(int index, Span<byte> entries)
     {
         var tail = _tail;
@@ -124,8 +158,15 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             return 0;
         }
         var destination = entries[..(count * entryBytes)];
-        if (isInFile) ReadEntriesFromFile(_file, index, destination);
-        else tail.Entries.AsSpan((index - tail.First) * entryBytes, destination.Length).CopyTo(destination);
+        if (isInFile)
+        {
+            ReadEntriesFromFile(_file, index, destination);
+        }
+        else
+        {
+            tail.Entries.AsSpan((index - tail.First) * entryBytes, destination.Length).CopyTo(destination);
+        }
+
         return count;
     }
 
@@ -159,8 +200,16 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     {
         var tail = _tail;
         var found = FindFloorInBlock(tail.Entries.AsSpan(0, (tail.Count - tail.First) * entryBytes), key, entry);
-        if (found >= 0) return tail.First + found;
-        if (tail.First == 0) return -1;
+        if (found >= 0)
+        {
+            return tail.First + found;
+        }
+
+        if (tail.First == 0)
+        {
+            return -1;
+        }
+
         var file = _file.Hold();
         try
         {
@@ -173,16 +222,24 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     }
 
     /// <summary>
-    /// Writes the entries that are not in the file yet; with <paramref name="sync"/>, makes them durable. May run concurrently with the writer, which
-    /// never waits for the sync.
+    /// Writes the entries that are not in the file yet; with <paramref name="sync"/>, makes them durable. May run
+    /// concurrently with the writer, which never waits for the sync.
     /// </summary>
     public void Persist(bool sync) => Persist(sync, endsRebuild: true);
 
-    /// <summary>Ends a rebuild, without a sync. An index without entries gets its file only when it is flushed or sealed.</summary>
+    /// <summary>
+    /// Ends a rebuild, without a sync. An index without entries gets its file only when it is flushed or sealed.
+    /// </summary>
     public void WriteRebuilt()
     {
-        if (Count > 0 || disk.FileExists(Path)) Persist(sync: false);
-        else _isBeingRebuilt = false;
+        if (Count > 0 || disk.FileExists(Path))
+        {
+            Persist(sync: false);
+        }
+        else
+        {
+            _isBeingRebuilt = false;
+        }
     }
 
     private void Persist(bool sync, bool endsRebuild)
@@ -197,7 +254,10 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             // start.
             if (_persistedCount < count || IsRequiredFileMissing())
             {
-                if (_isBeingRebuilt && !endsRebuild) _file.SetLength(fileLength + RebuildMarkerBytes);
+                if (_isBeingRebuilt && !endsRebuild)
+                {
+                    _file.SetLength(fileLength + RebuildMarkerBytes);
+                }
 
                 _mayHaveTornEnd = true;
                 var newEntriesStart = (_persistedCount - tail.First) * entryBytes;
@@ -209,10 +269,16 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             if (_isBeingRebuilt && endsRebuild)
             {
                 _isBeingRebuilt = false;
-                if (disk.FileLength(Path) != fileLength) _file.SetLength(fileLength);
+                if (disk.FileLength(Path) != fileLength)
+                {
+                    _file.SetLength(fileLength);
+                }
             }
         }
-        if (sync) _file.SyncWritten();
+        if (sync)
+        {
+            _file.SyncWritten();
+        }
     }
 
     private bool IsRequiredFileMissing() => _writable && !mayBeMissing && !disk.FileExists(Path);
@@ -237,7 +303,11 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     /// <returns>The position of the next entry in the new tail's array.</returns>
     private int EnsureCapacity(ref Tail tail)
     {
-        if (!_writable) throw new InvalidOperationException($"The index '{Path}' is sealed.");
+        if (!_writable)
+        {
+            throw new InvalidOperationException($"The index '{Path}' is sealed.");
+        }
+
         var entriesInMemory = tail.Count - tail.First;
         var first = tail.First;
         if (entriesInMemory >= _maxEntriesInMemory)
@@ -288,8 +358,14 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             var middle = (low + high) >>> 1;
             var probe = block[..entryBytes];
             ReadEntriesFromFile(file, middle, probe);
-            if (ReadKey(probe) <= key) low = middle;
-            else high = middle;
+            if (ReadKey(probe) <= key)
+            {
+                low = middle;
+            }
+            else
+            {
+                high = middle;
+            }
         }
         block = block[..((high - low) * entryBytes)];
         ReadEntriesFromFile(file, low, block);
@@ -303,10 +379,20 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         while (low <= high)
         {
             var middle = (low + high) >>> 1;
-            if (ReadKey(entries[(middle * entryBytes)..]) <= key) low = middle + 1;
-            else high = middle - 1;
+            if (ReadKey(entries[(middle * entryBytes)..]) <= key)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle - 1;
+            }
         }
-        if (high >= 0) entries.Slice(high * entryBytes, entryBytes).CopyTo(entry);
+        if (high >= 0)
+        {
+            entries.Slice(high * entryBytes, entryBytes).CopyTo(entry);
+        }
+
         return high;
     }
 
@@ -324,7 +410,8 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     private sealed class Tail(int first, byte[] entries, int count)
     {
         /// <summary>
-        /// The number of all entries, including those in the file. It is raised after an entry is written, so that readers see only whole entries.
+        /// The number of all entries, including those in the file. It is raised after an entry is written, so that
+        /// readers see only whole entries.
         /// </summary>
         public volatile int Count = count;
 

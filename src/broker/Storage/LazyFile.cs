@@ -1,10 +1,12 @@
 namespace Milena.Storage;
 
 /// <summary>
-/// A file that is opened on first use, because most segments are never read again, and closed when more recently used files need descriptors.
+/// A file that is opened on first use, because most segments are never read again, and closed when more recently used
+/// files need descriptors.
 /// </summary>
 /// <remarks>
-/// The file stays open during each operation, and from <see cref="Hold"/> to <see cref="Release"/>. Using a file that is already open takes no lock.
+/// The file stays open during each operation, and from <see cref="Hold"/> to <see cref="Release"/>. Using a file that
+/// is already open takes no lock.
 /// </remarks>
 /// <param name="keepOpen">False for a file that is rarely used and can be rebuilt: it is closed after each use.</param>
 internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : IDiskFile
@@ -57,13 +59,19 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 
     public void Sync() => RunWithOpenFile(file => file.Sync());
 
-    /// <summary>Syncs the file if this object has written to it since the last call. May run concurrently with the writer.</summary>
+    /// <summary>
+    /// Syncs the file if this object has written to it since the last call. May run concurrently with the writer.
+    /// </summary>
     public void SyncWritten()
     {
         // A second caller must wait too: the bytes are durable only when the first caller's sync ends.
         lock (_syncLock)
         {
-            if (!_hasUnsyncedWrites) return;
+            if (!_hasUnsyncedWrites)
+            {
+                return;
+            }
+
             // Clear the flag before the sync, because the sync may miss concurrent writes.
             _hasUnsyncedWrites = false;
             try
@@ -86,17 +94,27 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     /// <summary>Like <see cref="Hold"/>; null if the file is closed.</summary>
     public IDiskFile? HoldIfOpen()
     {
-        if (!_wasRecentlyUsed) _wasRecentlyUsed = true;
+        if (!_wasRecentlyUsed)
+        {
+            _wasRecentlyUsed = true;
+        }
+
         for (var holders = Volatile.Read(ref _holders); holders >= 0; holders = Volatile.Read(ref _holders))
         {
-            if (Interlocked.CompareExchange(ref _holders, holders + 1, holders) == holders) return _file!;
+            if (Interlocked.CompareExchange(ref _holders, holders + 1, holders) == holders)
+            {
+                return _file!;
+            }
         }
         return null;
     }
 
     public void Release()
     {
-        if (Interlocked.Decrement(ref _holders) == 0 && !keepOpen) TryClose();
+        if (Interlocked.Decrement(ref _holders) == 0 && !keepOpen)
+        {
+            TryClose();
+        }
     }
 
     public bool IsClosed => Volatile.Read(ref _holders) < 0;
@@ -108,7 +126,11 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     /// <returns>False when it stays open.</returns>
     public bool CloseIfIdle()
     {
-        if (!_wasRecentlyUsed) return TryClose();
+        if (!_wasRecentlyUsed)
+        {
+            return TryClose();
+        }
+
         _wasRecentlyUsed = false;
         return false;
     }
@@ -118,15 +140,25 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     {
         lock (_lock)
         {
-            if (disk.FileExists(Path)) disk.MoveFile(Path, path);
+            if (disk.FileExists(Path))
+            {
+                disk.MoveFile(Path, path);
+            }
+
             Path = path;
         }
     }
 
-    /// <summary>Prevents opening the file again, because another log may soon use its path. Readers that have it open can continue.</summary>
+    /// <summary>
+    /// Prevents opening the file again, because another log may soon use its path. Readers that have it open can
+    /// continue.
+    /// </summary>
     public void PreventReopen()
     {
-        lock (_lock) _isReopenPrevented = true;
+        lock (_lock)
+        {
+            _isReopenPrevented = true;
+        }
     }
 
     public void Delete()
@@ -171,26 +203,44 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
                 Interlocked.Increment(ref _holders);
                 return _file!;
             }
-            if (_isReopenPrevented) throw new FileNotFoundException("The log of this file is closed.", Path);
-            // A log file that has disappeared since it was first opened is an error. Do not replace it with an empty file.
+            if (_isReopenPrevented)
+            {
+                throw new FileNotFoundException("The log of this file is closed.", Path);
+            }
+
+            // A log file that has disappeared since it was first opened is an error. Do not replace it with an empty
+            // file.
             var mode = _wasOpenedBefore && keepOpen ? FileOpenMode.Existing : FileOpenMode.ReadWrite;
             file = disk.Open(Path, mode);
             _file = file;
             _wasOpenedBefore = true;
             Volatile.Write(ref _holders, 1);
         }
-        if (keepOpen) disk.OpenFiles.Add(this);
+        if (keepOpen)
+        {
+            disk.OpenFiles.Add(this);
+        }
+
         return file;
     }
 
     /// <summary>Closes the file unless it is held.</summary>
     public bool TryClose()
     {
-        // Never wait for the lock: the caller may be opening another file, and is closing this one to free a descriptor.
-        if (!_lock.TryEnter()) return false;
+        // Never wait for the lock: the caller may be opening another file, and is closing this one to free a
+        // descriptor.
+        if (!_lock.TryEnter())
+        {
+            return false;
+        }
+
         try
         {
-            if (Interlocked.CompareExchange(ref _holders, Closed, 0) > 0) return false;
+            if (Interlocked.CompareExchange(ref _holders, Closed, 0) > 0)
+            {
+                return false;
+            }
+
             _file?.Dispose();
             _file = null;
             return true;

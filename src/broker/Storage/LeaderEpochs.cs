@@ -16,8 +16,8 @@ public readonly record struct EpochEnd(int Epoch, long EndOffset)
 
 /// <summary>The file <c>leader-epoch-checkpoint</c>: the start offset of each leader epoch.</summary>
 /// <remarks>
-/// Only the log's writer changes it; readers see an immutable list. Appends write the file without fsync, because recovery can read the epochs from
-/// the batches. <see cref="Sync"/> makes it durable when the log is flushed.
+/// Only the log's writer changes it; readers see an immutable list. Appends write the file without fsync, because
+/// recovery can read the epochs from the batches. <see cref="Sync"/> makes it durable when the log is flushed.
 /// </remarks>
 public sealed class LeaderEpochs
 {
@@ -55,13 +55,18 @@ public sealed class LeaderEpochs
     }
 
     /// <summary>
-    /// Records that <paramref name="epoch"/> starts at <paramref name="startOffset"/>. An epoch that is not newer than the latest is ignored.
+    /// Records that <paramref name="epoch"/> starts at <paramref name="startOffset"/>. An epoch that is not newer than
+    /// the latest is ignored.
     /// </summary>
     internal bool Assign(int epoch, long startOffset, bool write = true)
     {
         var isNew = UpdateHistory(History.Begin(epoch, startOffset), write: false);
         // In place, because a start or a failover begins an epoch in thousands of logs.
-        if (isNew && write) Write(sync: false, inPlace: true);
+        if (isNew && write)
+        {
+            Write(sync: false, inPlace: true);
+        }
+
         return isNew;
     }
 
@@ -72,8 +77,8 @@ public sealed class LeaderEpochs
     public int? EpochOf(long offset) => History.EpochOf(offset);
 
     /// <summary>
-    /// The offset below which this log and another one have the same history. An epoch has one leader, so two logs agree up to the earlier end of the
-    /// latest epoch that both have. 0 if they have none in common.
+    /// The offset below which this log and another one have the same history. An epoch has one leader, so two logs
+    /// agree up to the earlier end of the latest epoch that both have. 0 if they have none in common.
     /// </summary>
     public long CommonEndOffset(long logEndOffset, IReadOnlyList<EpochStart> other, long otherEndOffset)
     {
@@ -96,8 +101,15 @@ public sealed class LeaderEpochs
     {
         var matchesEpochStarts = seen.All(
             start => start.StartOffset < logStartOffset || EpochOf(start.StartOffset) == start.Epoch);
-        if (seen[0].Epoch < 0) return;
-        if (matchesEpochStarts && EpochOf(endOffset - 1) == seen[^1].Epoch) return;
+        if (seen[0].Epoch < 0)
+        {
+            return;
+        }
+
+        if (matchesEpochStarts && EpochOf(endOffset - 1) == seen[^1].Epoch)
+        {
+            return;
+        }
 
         var before = _starts.Where(start => start.StartOffset < seen[0].StartOffset && start.Epoch <= seen[0].Epoch);
         var after = _starts.Where(start => start.StartOffset >= endOffset && start.Epoch > seen[^1].Epoch);
@@ -106,14 +118,19 @@ public sealed class LeaderEpochs
     }
 
     /// <returns>True if an epoch was removed.</returns>
-    internal bool TruncateFromEnd(long endOffset, bool write = true) => UpdateHistory(History.TruncateFromEnd(endOffset), write);
+    internal bool TruncateFromEnd(long endOffset, bool write = true) =>
+        UpdateHistory(History.TruncateFromEnd(endOffset), write);
 
     /// <inheritdoc cref="EpochHistory.TruncateFromStart"/>
-    internal void TruncateFromStart(long startOffset) => UpdateHistory(History.TruncateFromStart(startOffset), write: true);
+    internal void TruncateFromStart(long startOffset) =>
+        UpdateHistory(History.TruncateFromStart(startOffset), write: true);
 
     internal void Clear()
     {
-        if (!_starts.IsEmpty) ReplaceStarts([]);
+        if (!_starts.IsEmpty)
+        {
+            ReplaceStarts([]);
+        }
     }
 
     internal void Write(bool sync, bool inPlace = false)
@@ -121,10 +138,21 @@ public sealed class LeaderEpochs
         // The flusher's thread and the log's writer may both write the file.
         lock (_writeLock)
         {
-            if (_closed) return;
+            if (_closed)
+            {
+                return;
+            }
+
             // The caller syncs the folder afterwards, once for all files of the log.
-            if (inPlace) _disk.Overwrite(_path, TextCheckpoint.FormatContent(FormatLines()));
-            else TextCheckpoint.Write(_disk, _path, FormatLines(), sync, syncFolder: false);
+            if (inPlace)
+            {
+                _disk.Overwrite(_path, TextCheckpoint.FormatContent(FormatLines()));
+            }
+            else
+            {
+                TextCheckpoint.Write(_disk, _path, FormatLines(), sync, syncFolder: false);
+            }
+
             _unsynced = !sync;
             _isWriteDeferred = false;
         }
@@ -141,26 +169,40 @@ public sealed class LeaderEpochs
 
     internal void WriteDeferred()
     {
-        if (_isWriteDeferred) Write(sync: false);
+        if (_isWriteDeferred)
+        {
+            Write(sync: false);
+        }
     }
 
     internal void Sync()
     {
-        if (_unsynced) Write(sync: true);
+        if (_unsynced)
+        {
+            Write(sync: true);
+        }
     }
 
     /// <summary>Stops all further writes, because the path may soon belong to another log.</summary>
     internal void Close()
     {
-        lock (_writeLock) _closed = true;
+        lock (_writeLock)
+        {
+            _closed = true;
+        }
     }
 
-    private IEnumerable<string> FormatLines() => _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
+    private IEnumerable<string> FormatLines() =>
+        _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
 
     /// <returns>False if nothing has changed.</returns>
     private bool UpdateHistory(EpochHistory history, bool write)
     {
-        if (history.Starts == _starts) return false;
+        if (history.Starts == _starts)
+        {
+            return false;
+        }
+
         ReplaceStarts(history.Starts, write);
         return true;
     }
@@ -168,20 +210,35 @@ public sealed class LeaderEpochs
     private void ReplaceStarts(ImmutableArray<EpochStart> starts, bool write = true)
     {
         _starts = starts;
-        if (write) Write(sync: false);
+        if (write)
+        {
+            Write(sync: false);
+        }
     }
 
     private bool TryLoad()
     {
-        if (TextCheckpoint.TryRead(_disk, _path, fields: 2) is not { } entries) return false;
+        if (TextCheckpoint.TryRead(_disk, _path, fields: 2) is not { } entries)
+        {
+            return false;
+        }
+
         var starts = ImmutableArray.CreateBuilder<EpochStart>(entries.Count);
         foreach (var entry in entries)
         {
-            if (!TextCheckpoint.TryParseInt(entry[0], out var epoch) || !TextCheckpoint.TryParseLong(entry[1], out var offset)) return false;
+            if (!TextCheckpoint.TryParseInt(entry[0], out var epoch)
+                || !TextCheckpoint.TryParseLong(entry[1], out var offset))
+            {
+                return false;
+            }
+
             if (starts.Count > 0)
             {
                 var previous = starts[^1];
-                if (epoch <= previous.Epoch || offset < previous.StartOffset) return false;
+                if (epoch <= previous.Epoch || offset < previous.StartOffset)
+                {
+                    return false;
+                }
             }
 
             starts.Add(new EpochStart(epoch, offset));

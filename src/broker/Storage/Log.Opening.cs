@@ -18,9 +18,11 @@ public sealed partial class Log
         Open(folder, settings, environment, recovery, replaced: null);
 
     /// <param name="replaced">
-    /// A log with the same records that is no longer written. Its producer state is taken over, because it is more complete than that in the files.
+    /// A log with the same records that is no longer written. Its producer state is taken over, because it is more
+    /// complete than that in the files.
     /// </param>
-    internal static Log Open(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery, Log? replaced)
+    internal static Log Open(
+        string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery, Log? replaced)
     {
         folder = Path.GetFullPath(folder);
         if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var topicPartition, out _))
@@ -31,27 +33,40 @@ public sealed partial class Log
         try
         {
             var loaded = loader.Load();
-            if (replaced?.LogEndOffset == loaded.LogEndOffset) loaded = loaded with { Producers = replaced._producers.States };
+            if (replaced?.LogEndOffset == loaded.LogEndOffset)
+            {
+                loaded = loaded with { Producers = replaced._producers.States };
+            }
+
             var log = new Log(new LogFolder(folder, topicPartition, settings, environment), loaded, recovery);
             log.ReportRecovery();
 
             // Write the summary now. The caller is about to lower the checkpoints that prove a loss. It may also raise
             // the recovery point, and the next startup then trusts the summary.
-            if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0 || loaded.HasStaleSummary) log._completeness.WriteSummary();
+            if (loaded.GapsBelow > 0 || loaded.ExpectedEndOffset > 0 || loaded.HasStaleSummary)
+            {
+                log._completeness.WriteSummary();
+            }
+
             return log;
         }
         catch (Exception error) when (error.IsDiskErrorOrShortage())
         {
             loader.Abandon();
-            throw environment.ReportError(Path.GetDirectoryName(folder)!, $"Cannot open the log of {topicPartition} in '{folder}'", error);
+            throw environment.ReportError(
+                Path.GetDirectoryName(folder)!, $"Cannot open the log of {topicPartition} in '{folder}'", error);
         }
     }
 
     /// <summary>Makes the log unusable until it is reopened, because its owner could not complete a change.</summary>
     public void Interrupt(LogIOException cause) => _folder.Interrupt(cause);
 
-    /// <summary>Closes this interrupted log, and recovers its folder. After a shortage, it may be called again.</summary>
-    /// <returns>A durable log with the same records, and with offsets that are not below those that this log has afterwards.</returns>
+    /// <summary>
+    /// Closes this interrupted log, and recovers its folder. After a shortage, it may be called again.
+    /// </summary>
+    /// <returns>
+    /// A durable log with the same records, and with offsets that are not below those that this log has afterwards.
+    /// </returns>
     internal Log Reopen()
     {
         _flusher.ThrowIfDiskFailed();
@@ -59,7 +74,8 @@ public sealed partial class Log
         _folder.CheckResources();
         Dispose();
         _folder.Disk.OpenFiles.CloseAllIn(Folder);
-        var recovery = new LogRecovery(CleanShutdown: false, RecoveryPoint, LogStartOffset, HighWatermark, Compaction.CleanedOffset)
+        var recovery = new LogRecovery(
+            CleanShutdown: false, RecoveryPoint, LogStartOffset, HighWatermark, Compaction.CleanedOffset)
         {
             IsReplica = true,
             KnownEndOffset = LogEndOffset,
@@ -81,8 +97,10 @@ public sealed partial class Log
     {
         if (reopened.LogEndOffset < LogEndOffset && !_truncator.IsUnfinished)
         {
-            // The replica is still in the ISR, and may lead. Only the report of a failed disk makes the controller stop trusting it.
-            throw new IOException($"'{Folder}' holds records up to offset {reopened.LogEndOffset}, and {LogEndOffset} were written.");
+            // The replica is still in the ISR, and may lead. Only the report of a failed disk makes the controller stop
+            // trusting it.
+            throw new IOException(
+                $"'{Folder}' holds records up to offset {reopened.LogEndOffset}, and {LogEndOffset} were written.");
         }
 
         // Producers are about to retry. The files record neither all their batches in flight, nor that a producer with
@@ -90,22 +108,46 @@ public sealed partial class Log
         foreach (var producer in reopened._producers.States.Producers.Values)
         {
             producer.AppendedAt = Environment.MonotonicNow;
-            if (_producers.States.Producers.TryGetValue(producer.ProducerId, out var previousState)) producer.PrependBatchesFrom(previousState);
+            if (_producers.States.Producers.TryGetValue(producer.ProducerId, out var previousState))
+            {
+                producer.PrependBatchesFrom(previousState);
+            }
         }
 
         reopened._folder.IsNew = _folder.IsNew;
         reopened.OnStartCheckpointed(Volatile.Read(ref _checkpointedStartOffset));
-        if (MayBeIncomplete) reopened.MarkIncomplete(ExpectedEndOffset);
-        else reopened.MarkComplete();
+        if (MayBeIncomplete)
+        {
+            reopened.MarkIncomplete(ExpectedEndOffset);
+        }
+        else
+        {
+            reopened.MarkComplete();
+        }
+
         reopened._flusher.FlushInheritedChanges();
-        lock (Segments.Lock) Compaction.LowerCleanedOffset(reopened.Compaction.CleanedOffset);
+        lock (Segments.Lock)
+        {
+            Compaction.LowerCleanedOffset(reopened.Compaction.CleanedOffset);
+        }
     }
 
     private void ReportRecovery()
     {
         var logger = Environment.Logger;
-        if (!Recovery.IsClean) StorageEvents.Repaired(logger, TopicPartition, Recovery);
-        if (ExpectedEndOffset > 0) StorageEvents.EndsEarly(logger, TopicPartition, LogEndOffset, ExpectedEndOffset);
-        foreach (var range in Damage) StorageEvents.Damaged(logger, TopicPartition, range.From, range.To - 1, range.Reason);
+        if (!Recovery.IsClean)
+        {
+            StorageEvents.Repaired(logger, TopicPartition, Recovery);
+        }
+
+        if (ExpectedEndOffset > 0)
+        {
+            StorageEvents.EndsEarly(logger, TopicPartition, LogEndOffset, ExpectedEndOffset);
+        }
+
+        foreach (var range in Damage)
+        {
+            StorageEvents.Damaged(logger, TopicPartition, range.From, range.To - 1, range.Reason);
+        }
     }
 }

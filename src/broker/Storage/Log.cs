@@ -5,25 +5,31 @@ namespace Milena.Storage;
 
 /// <summary>One partition's log on disk: segments, indexes, producer state, leader epochs; in Kafka's files.</summary>
 /// <remarks>
-/// Only one writer at a time (the replica's actor) may change the log. Concurrently, any thread may use <see cref="Read"/>, the lookups, offsets and
-/// sizes, <see cref="Flush"/> and slices. Bad requests get an <see cref="ErrorCode"/>. A disk error is reported to the environment's error sink; from
-/// then on the log throws <see cref="LogIOException"/> and must be opened again. A shortage throws it too, and fails only that
-/// call unless the log <see cref="IsInterrupted"/>.
-/// <para>This class is the contract. The classes that its constructor creates do the work; each uses only those that are created before it.</para>
+/// Only one writer at a time (the replica's actor) may change the log. Concurrently, any thread may use
+/// <see cref="Read"/>, the lookups, offsets and sizes, <see cref="Flush"/> and slices. Bad requests get an
+/// <see cref="ErrorCode"/>. A disk error is reported to the environment's error sink; from then on the log throws
+/// <see cref="LogIOException"/> and must be opened again. A shortage throws it too, and fails only that call unless the
+/// log <see cref="IsInterrupted"/>.
+/// <para>
+/// This class is the contract. The classes that its constructor creates do the work; each uses only those that are
+/// created before it.
+/// </para>
 /// </remarks>
 public sealed partial class Log : IDisposable
 {
     /// <summary>
-    /// A value for the <c>entry</c> of <see cref="Append"/>: the caller guarantees that the transaction is open, so it is not checked.
+    /// A value for the <c>entry</c> of <see cref="Append"/>: the caller guarantees that the transaction is open, so it
+    /// is not checked.
     /// </summary>
     public const long AnyTransaction = -2;
 
     /// <summary>
-    /// A value for the <c>entry</c> of <see cref="Append"/>: the marker ends a transaction with an earlier producer epoch than the
-    /// marker's own (KIP-890).
+    /// A value for the <c>entry</c> of <see cref="Append"/>: the marker ends a transaction with an earlier producer
+    /// epoch than the marker's own (KIP-890).
     /// </summary>
     /// <remarks>
-    /// If a transaction with the marker's own epoch is open, that is the next transaction. The marker is then a late duplicate, and is rejected.
+    /// If a transaction with the marker's own epoch is open, that is the next transaction. The marker is then a late
+    /// duplicate, and is rejected.
     /// </remarks>
     public const long EarlierEpoch = -3;
 
@@ -56,19 +62,25 @@ public sealed partial class Log : IDisposable
         _producers = new LogProducers(folder, Segments, _offsets, loaded.Producers);
         _completeness = new LogCompleteness(folder, Segments, _offsets, LeaderEpochs, loaded, recovery);
         _flusher = new LogFlusher(folder, Segments, _offsets, LeaderEpochs, _completeness, loaded.RecoveryPoint);
-        Compaction = new CompactionState(folder, Segments, _offsets, loaded.Producers, _completeness, recovery.CleanedOffset);
+        Compaction = new CompactionState(
+            folder, Segments, _offsets, loaded.Producers, _completeness, recovery.CleanedOffset);
         DamageDetector = new DamageDetector(folder, Segments, LeaderEpochs, this);
         _evictor = new PageCacheEvictor(folder, Segments);
         _reader = new LogReader(folder, Segments, _offsets, LeaderEpochs, DamageDetector, _evictor);
         _timestamps = new TimestampSearch(folder, Segments, _offsets, LeaderEpochs, DamageDetector);
         _appender = new LogAppender(folder, Segments, _offsets, LeaderEpochs, _producers, _reader);
         _truncator = new LogTruncator(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
-        _retention = new LogRetention(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, _appender, recovery.IsReplica);
+        _retention = new LogRetention(
+            folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, _appender, recovery.IsReplica);
         _repair = new SegmentRepair(folder, Segments, _offsets, LeaderEpochs, _producers, _flusher, Compaction);
 
-        // Apply the high watermark now. It may not move until the next append, and READ_COMMITTED consumers would wait until then.
+        // Apply the high watermark now. It may not move until the next append, and READ_COMMITTED consumers would wait
+        // until then.
         _producers.ApplyHighWatermark();
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     }
 
     public string Folder => _folder.FullPath;
@@ -123,7 +135,11 @@ public sealed partial class Log : IDisposable
     /// <summary>Like <see cref="WriteTopicId"/> for a new log, whose first flush does the syncs.</summary>
     internal void BindNew(Guid topicId, TopicIdFile ids) => _folder.GuardWrite(() =>
     {
-        if (TopicId is { } boundTopicId && boundTopicId != topicId) throw new InvalidOperationException($"'{Folder}' belongs to another topic.");
+        if (TopicId is { } boundTopicId && boundTopicId != topicId)
+        {
+            throw new InvalidOperationException($"'{Folder}' belongs to another topic.");
+        }
+
         _folder.IsNew = true;
         PartitionMetadata.Create(_folder.Disk, Folder, topicId);
         ids.Record(TopicPartition.Topic, topicId);
@@ -138,10 +154,16 @@ public sealed partial class Log : IDisposable
         _appender.RenewRollJitter();
     }
 
-    /// <summary>Makes everything durable, writes the producer snapshot and closes the files. A failed log only closes them.</summary>
+    /// <summary>
+    /// Makes everything durable, writes the producer snapshot and closes the files. A failed log only closes them.
+    /// </summary>
     public void Close()
     {
-        if (IsClosed) return;
+        if (IsClosed)
+        {
+            return;
+        }
+
         try
         {
             _flusher.FlushForClose(_producers);
@@ -157,9 +179,14 @@ public sealed partial class Log : IDisposable
     {
         lock (Segments.Lock)
         {
-            if (IsClosed) return;
+            if (IsClosed)
+            {
+                return;
+            }
+
             _folder.MarkClosed();
-            // A running flush or read must not open files any more, because the folder's name may belong to another log before it ends.
+            // A running flush or read must not open files any more, because the folder's name may belong to another log
+            // before it ends.
             LeaderEpochs.Close();
             Segments.Close();
         }
@@ -176,14 +203,18 @@ public sealed partial class Log : IDisposable
     public long LogStartOffset => _offsets.Start;
 
     /// <summary>
-    /// The log start offset after a crash of the process. It is below <see cref="LogStartOffset"/> until the directory has checkpointed that offset.
+    /// The log start offset after a crash of the process. It is below <see cref="LogStartOffset"/> until the directory
+    /// has checkpointed that offset.
     /// </summary>
-    public long PersistedStartOffset => Math.Min(LogStartOffset, Math.Max(FirstSegmentOffset, Volatile.Read(ref _checkpointedStartOffset)));
+    public long PersistedStartOffset =>
+        Math.Min(LogStartOffset, Math.Max(FirstSegmentOffset, Volatile.Read(ref _checkpointedStartOffset)));
 
     /// <summary>First offset of the earliest open transaction; null when there is none.</summary>
     public long? FirstUnstableOffset => _offsets.FirstUnstable;
 
-    /// <summary>Everything below is committed, as far as this replica knows. Exclusive; never above the log end offset.</summary>
+    /// <summary>
+    /// Everything below is committed, as far as this replica knows. Exclusive; never above the log end offset.
+    /// </summary>
     public long HighWatermark => _offsets.HighWatermark;
 
     /// <summary>The offset that the next record gets.</summary>
@@ -196,15 +227,24 @@ public sealed partial class Log : IDisposable
     /// <returns>Null for the active segment.</returns>
     public long? NextSegmentBase(long baseOffset) => Segments.NextBaseOffset(baseOffset);
 
-    /// <summary>Where <paramref name="epoch"/>, or the largest known below it, ends in this log (OffsetForLeaderEpoch).</summary>
+    /// <summary>
+    /// Where <paramref name="epoch"/>, or the largest known below it, ends in this log (OffsetForLeaderEpoch).
+    /// </summary>
     public EpochEnd EndOffsetForEpoch(int epoch) => LeaderEpochs.EndOf(epoch, LogEndOffset);
 
     /// <summary>Sets the high watermark. Transactions that ended below it become stable.</summary>
     public void OnHighWatermark(long highWatermark)
     {
         _offsets.HighWatermark = highWatermark;
-        if (FirstUnstableOffset is not null) _producers.ApplyHighWatermark();
-        if (Invariant.Enabled) CheckInvariants();
+        if (FirstUnstableOffset is not null)
+        {
+            _producers.ApplyHighWatermark();
+        }
+
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     }
 
     /// <summary>Called when the log directory has checkpointed this log start offset.</summary>
@@ -212,50 +252,83 @@ public sealed partial class Log : IDisposable
 
     // Appending
 
-    /// <summary>Starts a leader epoch at the log end offset, as a leader does before its first append. An older epoch is ignored.</summary>
+    /// <summary>
+    /// Starts a leader epoch at the log end offset, as a leader does before its first append. An older epoch is
+    /// ignored.
+    /// </summary>
     public void AssignLeaderEpoch(int epoch) => _folder.GuardWrite(() =>
     {
         var isNew = LeaderEpochs.Assign(epoch, LogEndOffset);
-        // If a replica becomes leader before it has caught up, lower its purged offset to its log end offset. The records that it writes from there
-        // on are not those that were compacted on the former leader.
-        if (isNew) Compaction.Purged.Update(purgedOffset => Math.Min(purgedOffset, LogEndOffset));
-        if (Invariant.Enabled) CheckInvariants();
+        // If a replica becomes leader before it has caught up, lower its purged offset to its log end offset. The
+        // records that it writes from there on are not those that were compacted on the former leader.
+        if (isNew)
+        {
+            Compaction.Purged.Update(purgedOffset => Math.Min(purgedOffset, LogEndOffset));
+        }
+
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     });
 
-    /// <summary>Appends one validated batch as the partition's leader, stamping its base offset and leader epoch in place.</summary>
-    /// <remarks>One write and a fixed amount of work, regardless of the number of records; no fsync. The caller must check the CRC.</remarks>
+    /// <summary>
+    /// Appends one validated batch as the partition's leader, stamping its base offset and leader epoch in place.
+    /// </summary>
+    /// <remarks>
+    /// One write and a fixed amount of work, regardless of the number of records; no fsync. The caller must check the
+    /// CRC.
+    /// </remarks>
     /// <param name="entry">
-    /// The value that <see cref="TransactionOf"/> returned before the batch's transaction was verified to be open. If a marker was written since
-    /// then, the batch is rejected: it would begin a transaction that never ends.
+    /// The value that <see cref="TransactionOf"/> returned before the batch's transaction was verified to be open. If a
+    /// marker was written since then, the batch is rejected: it would begin a transaction that never ends.
     /// </param>
-    /// <returns><see cref="ErrorCode.None"/>, also for a duplicate batch; otherwise the reason for the rejection.</returns>
-    public AppendResult Append(Span<byte> batch, int leaderEpoch, AppendOrigin origin = AppendOrigin.Client, long entry = AnyTransaction)
+    /// <returns>
+    /// <see cref="ErrorCode.None"/>, also for a duplicate batch; otherwise the reason for the rejection.
+    /// </returns>
+    public AppendResult Append(
+        Span<byte> batch, int leaderEpoch, AppendOrigin origin = AppendOrigin.Client, long entry = AnyTransaction)
     {
         var result = _appender.AppendAsLeader(batch, leaderEpoch, origin, entry);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
+
         return result;
     }
 
     public AppendRun BeginRun(int leaderEpoch) => new(_appender, leaderEpoch, CheckInvariants);
 
-    /// <summary>Appends batches as the leader sent them, keeping their offsets and epochs. An incomplete last batch is skipped.</summary>
+    /// <summary>
+    /// Appends batches as the leader sent them, keeping their offsets and epochs. An incomplete last batch is skipped.
+    /// </summary>
     /// <remarks>
-    /// Offsets must ascend from the log end offset or above it (compaction leaves gaps), and epochs must not descend. If an error is
-    /// returned, nothing was appended.
+    /// Offsets must ascend from the log end offset or above it (compaction leaves gaps), and epochs must not descend.
+    /// If an error is returned, nothing was appended.
     /// </remarks>
     /// <param name="leaderEpoch">
-    /// The epoch of the leader that sent the batches. A batch with a later epoch is skipped, with all that follow it: a leader that was replaced
-    /// while it sent its response may already have its successor's records in its files.
+    /// The epoch of the leader that sent the batches. A batch with a later epoch is skipped, with all that follow it: a
+    /// leader that was replaced while it sent its response may already have its successor's records in its files.
     /// </param>
     public AppendResult AppendAsFollower(ReadOnlySpan<byte> batches, int leaderEpoch = int.MaxValue)
     {
         var result = _appender.AppendAsFollower(batches, leaderEpoch);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
+
         return result;
     }
 
-    /// <summary>Appends batches of another cluster as the partition's leader: stamps the leader epoch in place, and keeps all else.</summary>
-    /// <remarks>As <see cref="AppendAsFollower"/>. The topic's limits and its producers' sequences are not checked.</remarks>
+    /// <summary>
+    /// Appends batches of another cluster as the partition's leader: stamps the leader epoch in place, and keeps all
+    /// else.
+    /// </summary>
+    /// <remarks>
+    /// As <see cref="AppendAsFollower"/>. The topic's limits and its producers' sequences are not checked.
+    /// </remarks>
     public AppendResult AppendMirrored(Span<byte> batches, int leaderEpoch)
     {
         var rest = batches;
@@ -267,19 +340,31 @@ public sealed partial class Log : IDisposable
         return AppendAsFollower(batches, leaderEpoch);
     }
 
-    /// <summary>Seals the active segment, full or not, and starts a new one at the log end offset. Nothing happens when it is empty.</summary>
+    /// <summary>
+    /// Seals the active segment, full or not, and starts a new one at the log end offset. Nothing happens when it is
+    /// empty.
+    /// </summary>
     public void Roll()
     {
-        if (Segments.Active.Size > 0) _folder.GuardWrite(() => _appender.RollAt(LogEndOffset));
-        if (Invariant.Enabled) CheckInvariants();
+        if (Segments.Active.Size > 0)
+        {
+            _folder.GuardWrite(() => _appender.RollAt(LogEndOffset));
+        }
+
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     }
 
     /// <summary>
     /// For a follower: asks the operating system to write appended bytes to disk, and to keep only the newest
-    /// <see cref="LogEnvironment.CachedBytes"/> in the page cache. Call it after each append; it does not wait for the disk.
+    /// <see cref="LogEnvironment.CachedBytes"/> in the page cache. Call it after each append; it does not wait for the
+    /// disk.
     /// </summary>
     /// <remarks>
-    /// Records stay cached if this replica was read recently, or if the topic is compacted, because the next leader reads such a log completely.
+    /// Records stay cached if this replica was read recently, or if the topic is compacted, because the next leader
+    /// reads such a log completely.
     /// </remarks>
     /// <param name="appended">Bytes appended since the last call.</param>
     public void EvictFollowed(int appended) => _evictor.OnAppended(appended);
@@ -291,74 +376,109 @@ public sealed partial class Log : IDisposable
     /// <summary>Whether the log has state for this producer. Only the log's writer may call it.</summary>
     public bool KnowsProducer(long producerId) => _producers.States.Producers.ContainsKey(producerId);
 
-    /// <summary>Whether the batch is a duplicate, judged by its producer's sequence numbers. Only the log's writer may call it.</summary>
+    /// <summary>
+    /// Whether the batch is a duplicate, judged by its producer's sequence numbers. Only the log's writer may call it.
+    /// </summary>
     public bool HasAlready(ReadOnlySpan<byte> batch) =>
         RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None
         && _producers.States.Producers.TryGetValue(header.ProducerId, out var producer)
         && producer.TryFindDuplicate(header, out _);
 
     /// <summary>
-    /// Whether a producer has an open transaction here, and the entry value that distinguishes this transaction from later ones (see
-    /// <see cref="Append"/>). Thread-safe.
+    /// Whether a producer has an open transaction here, and the entry value that distinguishes this transaction from
+    /// later ones (see <see cref="Append"/>). Thread-safe.
     /// </summary>
-    public (bool IsOpen, long Entry) TransactionOf(long producerId, short epoch) => _producers.States.TransactionOf(producerId, epoch);
+    public (bool IsOpen, long Entry) TransactionOf(long producerId, short epoch) =>
+        _producers.States.TransactionOf(producerId, epoch);
 
     /// <summary>The producers that the partition remembers. Safe on any thread.</summary>
     public IReadOnlyList<ProducerDescription> DescribeProducers() => _producers.States.Describe();
 
     /// <summary>Forgets producers that were silent for <c>producer.id.expiration.ms</c>.</summary>
-    public void ExpireProducers() => _producers.States.Expire(Environment.NowMs, Settings.ProducerIdExpirationMs, Environment.MonotonicNow);
+    public void ExpireProducers() =>
+        _producers.States.Expire(Environment.NowMs, Settings.ProducerIdExpirationMs, Environment.MonotonicNow);
 
     // Reading
 
-    /// <summary>Reads bytes of one segment, starting at the batch that holds <paramref name="offset"/>. Lock-free and thread-safe.</summary>
-    /// <remarks>Each whole batch is checked first: most clients check no CRC, and none can notice a changed offset.</remarks>
-    /// <param name="maxOffsetExclusive">No batch from this offset on is returned: the high watermark, the last stable or the log end offset.</param>
+    /// <summary>
+    /// Reads bytes of one segment, starting at the batch that holds <paramref name="offset"/>. Lock-free and
+    /// thread-safe.
+    /// </summary>
+    /// <remarks>
+    /// Each whole batch is checked first: most clients check no CRC, and none can notice a changed offset.
+    /// </remarks>
+    /// <param name="maxOffsetExclusive">
+    /// No batch from this offset on is returned: the high watermark, the last stable or the log end offset.
+    /// </param>
     /// <param name="maxBytes">The last batch may be cut to fit, as clients expect; the first one never is.</param>
-    /// <param name="atLeastOneBatch">Whether a first batch above <paramref name="maxBytes"/> is returned whole, or not at all (KIP-74).</param>
+    /// <param name="atLeastOneBatch">
+    /// Whether a first batch above <paramref name="maxBytes"/> is returned whole, or not at all (KIP-74).
+    /// </param>
     /// <returns>
-    /// Null if there are no bytes. <see cref="LogReadInfo.Error"/> is then none, <see cref="ErrorCode.OffsetOutOfRange"/>,
-    /// <see cref="ErrorCode.CorruptMessage"/> if the file holds no valid batch there, or <see cref="ErrorCode.NotLeaderOrFollower"/> if the
-    /// log was closed meanwhile.
+    /// Null if there are no bytes. <see cref="LogReadInfo.Error"/> is then none,
+    /// <see cref="ErrorCode.OffsetOutOfRange"/>, <see cref="ErrorCode.CorruptMessage"/> if the file holds no valid
+    /// batch there, or <see cref="ErrorCode.NotLeaderOrFollower"/> if the log was closed meanwhile.
     /// </returns>
-    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
+    public LogSlice? Read(
+        long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
         _reader.Read(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, out info);
 
     /// <summary>Like <see cref="Read"/>, but leaves out a last batch that does not fit.</summary>
-    /// <param name="maxRecords">The read ends with the batch that reaches this number of records; null for no such limit.</param>
+    /// <param name="maxRecords">
+    /// The read ends with the batch that reaches this number of records; null for no such limit.
+    /// </param>
     public LogSlice? ReadWholeBatches(
-        long offset, long maxOffsetExclusive, int maxBytes, long? maxRecords, bool atLeastOneBatch, out LogReadInfo info) =>
+        long offset,
+        long maxOffsetExclusive,
+        int maxBytes,
+        long? maxRecords,
+        bool atLeastOneBatch,
+        out LogReadInfo info) =>
         _reader.ReadWholeBatches(offset, maxOffsetExclusive, maxBytes, maxRecords, atLeastOneBatch, out info);
 
-    /// <summary>Finds how much <see cref="Read"/> could return, without reading or checking records. Lock-free and thread-safe.</summary>
+    /// <summary>
+    /// Finds how much <see cref="Read"/> could return, without reading or checking records. Lock-free and thread-safe.
+    /// </summary>
     /// <param name="previous">The caller's last result, from which the search continues if it still applies.</param>
     /// <returns>Null if waiting would not add to the read: it ends at a segment's end, or fails.</returns>
-    public LogExtent? Measure(long offset, long maxOffsetExclusive, LogExtent? previous) => _reader.Measure(offset, maxOffsetExclusive, previous);
+    public LogExtent? Measure(long offset, long maxOffsetExclusive, LogExtent? previous) =>
+        _reader.Measure(offset, maxOffsetExclusive, previous);
 
     /// <summary>Bytes between two offsets, counted up to <paramref name="limit"/>. The records are not read.</summary>
     public long BytesBetween(long offset, long maxOffsetExclusive, long limit = long.MaxValue) =>
         _reader.BytesBetween(offset, maxOffsetExclusive, limit);
 
     /// <summary>The aborted transactions that a READ_COMMITTED reader of these offsets has to skip.</summary>
-    /// <exception cref="LogIOException">The disk failed, an index is damaged, or the log was closed or these records were deleted.</exception>
+    /// <exception cref="LogIOException">
+    /// The disk failed, an index is damaged, or the log was closed or these records were deleted.
+    /// </exception>
     public ImmutableArray<AbortedTransaction> AbortedTransactions(long fromOffset, long toExclusive) =>
         _reader.AbortedTransactions(fromOffset, toExclusive);
 
-    /// <summary>The first record whose timestamp is at least <paramref name="timestampMs"/>, and that is below the limit.</summary>
-    /// <param name="maxOffsetExclusive">The high watermark, or the last stable offset for a READ_COMMITTED client.</param>
-    public TimestampOffset FindByTimestamp(long timestampMs, long maxOffsetExclusive) => _timestamps.FindByTimestamp(timestampMs, maxOffsetExclusive);
+    /// <summary>
+    /// The first record whose timestamp is at least <paramref name="timestampMs"/>, and that is below the limit.
+    /// </summary>
+    /// <param name="maxOffsetExclusive">
+    /// The high watermark, or the last stable offset for a READ_COMMITTED client.
+    /// </param>
+    public TimestampOffset FindByTimestamp(long timestampMs, long maxOffsetExclusive) =>
+        _timestamps.FindByTimestamp(timestampMs, maxOffsetExclusive);
 
     /// <summary>
-    /// The record with the largest timestamp at or above the log start offset; the first if several have it (ListOffsets -3,
-    /// KIP-734). None in an empty log.
+    /// The record with the largest timestamp at or above the log start offset; the first if several have it
+    /// (ListOffsets -3, KIP-734). None in an empty log.
     /// </summary>
     /// <remarks>
-    /// Kafka can return a record below the log start offset, if it has the largest timestamp of its segment. No client can read that offset.
+    /// Kafka can return a record below the log start offset, if it has the largest timestamp of its segment. No client
+    /// can read that offset.
     /// </remarks>
     public TimestampOffset FindMaxTimestamp() => _timestamps.FindMaxTimestamp();
 
-    /// <summary>The first record of a batch at or above an offset whose timestamp is at least <paramref name="timestampMs"/>.</summary>
-    public static TimestampOffset FindInBatch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
+    /// <summary>
+    /// The first record of a batch at or above an offset whose timestamp is at least <paramref name="timestampMs"/>.
+    /// </summary>
+    public static TimestampOffset FindInBatch(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
         TimestampSearch.FindInBatch(batch, header, fromOffset, timestampMs);
 
     // Flushing
@@ -366,18 +486,24 @@ public sealed partial class Log : IDisposable
     /// <summary>Everything below is durable.</summary>
     public long RecoveryPoint => _flusher.RecoveryPoint;
 
-    /// <summary>The records below it survive a power cut. Their indexes do only below <see cref="RecoveryPoint"/>.</summary>
+    /// <summary>
+    /// The records below it survive a power cut. Their indexes do only below <see cref="RecoveryPoint"/>.
+    /// </summary>
     public long FlushedOffset => _flusher.FlushedOffset;
 
-    /// <summary>True if <c>flush.messages</c> is reached: the newest records may be acknowledged only after a flush.</summary>
+    /// <summary>
+    /// True if <c>flush.messages</c> is reached: the newest records may be acknowledged only after a flush.
+    /// </summary>
     public bool MustFlush => _flusher.MustFlush;
 
-    /// <summary>True if <c>flush.messages</c> or <c>flush.ms</c> is reached, or a sealed segment is not durable yet.</summary>
+    /// <summary>
+    /// True if <c>flush.messages</c> or <c>flush.ms</c> is reached, or a sealed segment is not durable yet.
+    /// </summary>
     public bool FlushDue => _flusher.IsDue;
 
     /// <summary>
-    /// Makes everything below <paramref name="upToOffset"/> durable and moves the recovery point there. Blocks on the disk, so call it on a dedicated
-    /// thread. May run concurrently with the writer.
+    /// Makes everything below <paramref name="upToOffset"/> durable and moves the recovery point there. Blocks on the
+    /// disk, so call it on a dedicated thread. May run concurrently with the writer.
     /// </summary>
     /// <returns>The recovery point.</returns>
     public long Flush(long upToOffset = long.MaxValue)
@@ -387,108 +513,153 @@ public sealed partial class Log : IDisposable
     }
 
     /// <summary>
-    /// Like <see cref="Flush"/>, but moves only <see cref="FlushedOffset"/> to the log's end. That takes one sync, unless a segment or a leader epoch
-    /// has begun.
+    /// Like <see cref="Flush"/>, but moves only <see cref="FlushedOffset"/> to the log's end. That takes one sync,
+    /// unless a segment or a leader epoch has begun.
     /// </summary>
     public void FlushRecords() => _flusher.FlushRecords();
 
     // Truncation and retention
 
-    /// <summary>Drops every record from <paramref name="offset"/> on, as a follower does that diverged from its leader.</summary>
+    /// <summary>
+    /// Drops every record from <paramref name="offset"/> on, as a follower does that diverged from its leader.
+    /// </summary>
     /// <returns>True when anything was dropped.</returns>
     public bool TruncateTo(long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         var hasDropped = _truncator.TruncateTo(offset);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
+
         return hasDropped;
     }
 
-    /// <summary>Drops all records and continues at <paramref name="offset"/>, as a follower does whose log is outside its leader's range.</summary>
+    /// <summary>
+    /// Drops all records and continues at <paramref name="offset"/>, as a follower does whose log is outside its
+    /// leader's range.
+    /// </summary>
     public void TruncateFullyAndStartAt(long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         _truncator.TruncateFullyAndStartAt(offset);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     }
 
     /// <summary>
-    /// Raises the log start offset, for DeleteRecords or to follow the leader; never lowers it. Whole segments below it are deleted.
+    /// Raises the log start offset, for DeleteRecords or to follow the leader; never lowers it. Whole segments below it
+    /// are deleted.
     /// </summary>
-    /// <returns><see cref="ErrorCode.OffsetOutOfRange"/> when <paramref name="offset"/> is above the log end offset.</returns>
+    /// <returns>
+    /// <see cref="ErrorCode.OffsetOutOfRange"/> when <paramref name="offset"/> is above the log end offset.
+    /// </returns>
     public ErrorCode AdvanceLogStartOffset(long offset)
     {
         var error = _retention.AdvanceStart(offset);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
+
         return error;
     }
 
     /// <summary>
-    /// Deletes the oldest segments that exceed <c>retention.ms</c> or <c>retention.bytes</c> or are below the log start offset, and the files whose
-    /// deletion delay has passed. With an empty <c>cleanup.policy</c> only the log start offset counts.
+    /// Deletes the oldest segments that exceed <c>retention.ms</c> or <c>retention.bytes</c> or are below the log start
+    /// offset, and the files whose deletion delay has passed. With an empty <c>cleanup.policy</c> only the log start
+    /// offset counts.
     /// </summary>
     /// <param name="highWatermark">
-    /// Only segments below this offset are deleted. With <c>remote.storage.enable</c>, pass the offset below which records are
-    /// both committed and copied.
+    /// Only segments below this offset are deleted. With <c>remote.storage.enable</c>, pass the offset below which
+    /// records are both committed and copied.
     /// </param>
     /// <returns>Segments deleted.</returns>
     public int DeleteExpiredSegments(long highWatermark)
     {
         var count = _retention.DeleteExpired(highWatermark);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
+
         return count;
     }
 
     /// <summary>
-    /// Deletes the files of segments that were removed <c>file.delete.delay.ms</c> ago. A segment that a reader holds is deleted when
-    /// the reader releases it.
+    /// Deletes the files of segments that were removed <c>file.delete.delay.ms</c> ago. A segment that a reader holds
+    /// is deleted when the reader releases it.
     /// </summary>
     public void DeleteFilesDue() => Segments.Change(Segments.DeleteFilesDue);
 
     // Compaction
 
-    /// <summary>Below this offset each key has at most one record. Exclusive; the log start offset if the log was never compacted.</summary>
+    /// <summary>
+    /// Below this offset each key has at most one record. Exclusive; the log start offset if the log was never
+    /// compacted.
+    /// </summary>
     public long CleanedOffset => Math.Max(Compaction.CleanedOffset, LogStartOffset);
 
     /// <summary>Up to this offset a cleaner may have removed records.</summary>
     public long CompactedOffset => Math.Max(Compaction.CleanedOffset, PurgedOffset);
 
-    /// <summary>Tombstones and transaction markers may be missing below this offset, and only there. Durable and thread-safe.</summary>
+    /// <summary>
+    /// Tombstones and transaction markers may be missing below this offset, and only there. Durable and thread-safe.
+    /// </summary>
     /// <remarks>
-    /// In a copy that is still catching up, it can be above the log end offset. Such a copy started after the removals, and so holds none of the
-    /// records that the removed tombstones deleted.
+    /// In a copy that is still catching up, it can be above the log end offset. Such a copy started after the removals,
+    /// and so holds none of the records that the removed tombstones deleted.
     /// </remarks>
     public long PurgedOffset => Compaction.Purged.Offset;
 
     /// <summary>
-    /// Whether <see cref="AdoptPurgedOffset"/> must be called before more records are copied from a source with this purged offset.
+    /// Whether <see cref="AdoptPurgedOffset"/> must be called before more records are copied from a source with this
+    /// purged offset.
     /// </summary>
     /// <param name="ofSource">The source's purged offset, read after the records that are to be appended.</param>
-    public bool MustAdoptPurgedOffset(long ofSource) => Math.Max(ofSource, LogEndOffset) != Math.Max(PurgedOffset, LogEndOffset);
+    public bool MustAdoptPurgedOffset(long ofSource) =>
+        Math.Max(ofSource, LogEndOffset) != Math.Max(PurgedOffset, LogEndOffset);
 
-    /// <summary>Whether this copy may hold records whose tombstones or markers a log with that purged offset no longer has.</summary>
-    public bool HasMissedTombstones(long ofSource) => LogStartOffset < LogEndOffset && ofSource > Math.Max(PurgedOffset, LogEndOffset);
+    /// <summary>
+    /// Whether this copy may hold records whose tombstones or markers a log with that purged offset no longer has.
+    /// </summary>
+    public bool HasMissedTombstones(long ofSource) =>
+        LogStartOffset < LogEndOffset && ofSource > Math.Max(PurgedOffset, LogEndOffset);
 
-    /// <summary>Takes over the <see cref="PurgedOffset"/> of the log that this log copies. Blocks on the disk.</summary>
+    /// <summary>
+    /// Takes over the <see cref="PurgedOffset"/> of the log that this log copies. Blocks on the disk.
+    /// </summary>
     /// <remarks>Records that were read from the source before this call must not be appended.</remarks>
-    /// <exception cref="InvalidOperationException"><see cref="HasMissedTombstones"/>: the log has to be emptied and flushed first.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// <see cref="HasMissedTombstones"/>: the log has to be emptied and flushed first.
+    /// </exception>
     public void AdoptPurgedOffset(long ofSource)
     {
-        if (HasMissedTombstones(ofSource)) throw new InvalidOperationException($"The log of {TopicPartition} has missed tombstones.");
-        _folder.GuardWrite(() => Compaction.Purged.Update(purgedOffset => Math.Max(ofSource, Math.Min(purgedOffset, LogEndOffset))));
+        if (HasMissedTombstones(ofSource))
+        {
+            throw new InvalidOperationException($"The log of {TopicPartition} has missed tombstones.");
+        }
+
+        _folder.GuardWrite(
+            () => Compaction.Purged.Update(purgedOffset => Math.Max(ofSource, Math.Min(purgedOffset, LogEndOffset))));
     }
 
     // Damage and repair
 
     /// <summary>The ranges that are known to be unreadable, in ascending order. Thread-safe.</summary>
     /// <remarks>
-    /// A damaged batch stays in the log as such a range, and the records around it keep their offsets. So a damaged log never makes another replica
-    /// truncate, and never loses more than the damage took. <see cref="CheckSuspects"/> finds the ranges; a <see cref="LogRestore"/> repairs them.
+    /// A damaged batch stays in the log as such a range, and the records around it keep their offsets. So a damaged log
+    /// never makes another replica truncate, and never loses more than the damage took. <see cref="CheckSuspects"/>
+    /// finds the ranges; a <see cref="LogRestore"/> repairs them.
     /// </remarks>
     public IEnumerable<DamagedRange> Damage => Segments.Damage;
 
     /// <summary>The base offsets of the segments with damaged records or indexes.</summary>
-    public IEnumerable<long> DamagedSegments => Segments.All.Where(segment => segment.IsDamaged).Select(segment => segment.BaseOffset);
+    public IEnumerable<long> DamagedSegments =>
+        Segments.All.Where(segment => segment.IsDamaged).Select(segment => segment.BaseOffset);
 
     /// <summary>Whether a segment is suspect, or has damaged records or indexes. Thread-safe.</summary>
     public bool NeedsRepair => Segments.NeedsRepair;
@@ -496,16 +667,26 @@ public sealed partial class Log : IDisposable
     /// <summary>Whether the file of the log's first segment is gone or empty, although records belong there.</summary>
     public bool HasLostFirstSegment => Segments.All is [{ Size: 0, IsDamaged: true }, _, ..];
 
-    /// <summary>Whether the list of leader epochs was made from the batches when the log was opened, and so confirms none of them.</summary>
+    /// <summary>
+    /// Whether the list of leader epochs was made from the batches when the log was opened, and so confirms none of
+    /// them.
+    /// </summary>
     public bool HasRebuiltEpochs { get; }
 
-    /// <summary>Whether the log may have lost records at its end, by a crash or by damage, and has not been compared with other replicas.</summary>
+    /// <summary>
+    /// Whether the log may have lost records at its end, by a crash or by damage, and has not been compared with other
+    /// replicas.
+    /// </summary>
     public bool MayBeIncomplete => _completeness.MayBeIncomplete;
 
-    /// <summary>An end offset that the log is known to have had on disk. If the log ends below it, records are lost.</summary>
+    /// <summary>
+    /// An end offset that the log is known to have had on disk. If the log ends below it, records are lost.
+    /// </summary>
     public long ExpectedEndOffset => _completeness.ExpectedEndOffset;
 
-    /// <summary>Whether the checkpoint that the log was opened with shows that some records of its lost end were committed.</summary>
+    /// <summary>
+    /// Whether the checkpoint that the log was opened with shows that some records of its lost end were committed.
+    /// </summary>
     public bool HasLostCommittedEnd => _completeness.HasLostCommittedEnd;
 
     /// <summary>Notes that this new log replaces one whose folder is gone.</summary>
@@ -515,64 +696,101 @@ public sealed partial class Log : IDisposable
     /// <summary>Notes that the log has all committed records that any replica can give.</summary>
     public void MarkComplete() => _completeness.MarkComplete();
 
-    /// <summary>Reads the segments in which readers have met a fault, to learn what is damaged. Blocks on the disk.</summary>
+    /// <summary>
+    /// Reads the segments in which readers have met a fault, to learn what is damaged. Blocks on the disk.
+    /// </summary>
     public void CheckSuspects(CancellationToken cancellationToken) => DamageDetector.CheckSuspects(cancellationToken);
 
     /// <summary>Begins to replace a damaged segment, or all sealed segments. Blocks on the disk.</summary>
     /// <param name="baseOffset">One of <see cref="DamagedSegments"/>.</param>
     /// <param name="copiesAll">
-    /// True to take every record from another replica. Batches of two replicas that have compacted differently must not be mixed: one may lack the
-    /// tombstone or the transaction marker for a record that the other still has.
+    /// True to take every record from another replica. Batches of two replicas that have compacted differently must not
+    /// be mixed: one may lack the tombstone or the transaction marker for a record that the other still has.
     /// </param>
     /// <returns>Null if the log has no such sealed segment, or if an earlier one must be repaired first.</returns>
-    public LogRestore? BeginRestore(long baseOffset, bool copiesAll) => _folder.Guard(() => _repair.Begin(this, baseOffset, copiesAll));
+    public LogRestore? BeginRestore(long baseOffset, bool copiesAll) =>
+        _folder.Guard(() => _repair.Begin(this, baseOffset, copiesAll));
 
-    /// <summary>Replaces the damaged segments with the restored ones. Only the log's writer may call it, and must flush afterwards.</summary>
-    /// <param name="sourcePurgedOffset">The <see cref="PurgedOffset"/> of the replica whose records were copied; 0 if there was none.</param>
+    /// <summary>
+    /// Replaces the damaged segments with the restored ones. Only the log's writer may call it, and must flush
+    /// afterwards.
+    /// </summary>
+    /// <param name="sourcePurgedOffset">
+    /// The <see cref="PurgedOffset"/> of the replica whose records were copied; 0 if there was none.
+    /// </param>
     /// <returns>False, with nothing changed, if the segments were deleted or truncated meanwhile.</returns>
     public bool TryInstall(LogRestore restore, long sourcePurgedOffset)
     {
         var isInstalled = _repair.TryInstall(restore, sourcePurgedOffset);
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
+
         return isInstalled;
     }
 
-    /// <summary>Moves the log's end forward without records, so that the offsets of lost records are not used again.</summary>
+    /// <summary>
+    /// Moves the log's end forward without records, so that the offsets of lost records are not used again.
+    /// </summary>
     public void SkipTo(long offset, int leaderEpoch)
     {
-        if (LogStartOffset == LogEndOffset && offset > LogEndOffset) TruncateFullyAndStartAt(offset);
+        if (LogStartOffset == LogEndOffset && offset > LogEndOffset)
+        {
+            TruncateFullyAndStartAt(offset);
+        }
+
         var epoch = Math.Max(leaderEpoch, LeaderEpochs.Latest ?? leaderEpoch);
         while (LogEndOffset < offset)
         {
             var offsetCount = (int)Math.Min(offset - LogEndOffset, int.MaxValue);
             var result = AppendAsFollower(EmptyBatch.Create(LogEndOffset, offsetCount, epoch));
-            if (result.Error != ErrorCode.None) throw new InvalidOperationException(result.Message);
+            if (result.Error != ErrorCode.None)
+            {
+                throw new InvalidOperationException(result.Message);
+            }
         }
         // New records get a file of their own, so that putting a copy of the old file back overwrites none of them.
         Roll();
     }
 
-    /// <summary>What holds after each change by the log's writer. A failed log may have stopped in the middle of a change.</summary>
-    /// <remarks>The owner decides whether the log start offset may pass the high watermark: the metadata log does not set the latter.</remarks>
+    /// <summary>
+    /// What holds after each change by the log's writer. A failed log may have stopped in the middle of a change.
+    /// </summary>
+    /// <remarks>
+    /// The owner decides whether the log start offset may pass the high watermark: the metadata log does not set the
+    /// latter.
+    /// </remarks>
     private void CheckInvariants()
     {
-        if (!_folder.IsUsable) return;
+        if (!_folder.IsUsable)
+        {
+            return;
+        }
+
         Invariant.Check(0 <= LogStartOffset && LogStartOffset <= LogEndOffset);
         Invariant.Check(HighWatermark <= LogEndOffset);
-        Invariant.Check(FirstUnstableOffset is null || (LogStartOffset <= FirstUnstableOffset && FirstUnstableOffset <= LogEndOffset));
+        Invariant.Check(
+            FirstUnstableOffset is null
+                || (LogStartOffset <= FirstUnstableOffset && FirstUnstableOffset <= LogEndOffset));
         Invariant.Check(FlushedOffset <= LogEndOffset);
         Invariant.Check(CleanedOffset <= LogEndOffset);
         Invariant.Check(_producers.States.EndOffset == LogEndOffset);
 
         // Nothing is asserted of the offsets in a segment's batches, because damage can change them.
         var segments = Segments.All;
-        for (var i = 1; i < segments.Length; i++) Invariant.Check(segments[i - 1].BaseOffset < segments[i].BaseOffset);
+        for (var i = 1; i < segments.Length; i++)
+        {
+            Invariant.Check(segments[i - 1].BaseOffset < segments[i].BaseOffset);
+        }
+
         Invariant.Check(segments[^1].Size > 0 || segments[^1].BaseOffset == LogEndOffset);
 
         var epochs = LeaderEpochs.Starts;
         for (var i = 1; i < epochs.Length; i++)
         {
-            Invariant.Check(epochs[i - 1].Epoch < epochs[i].Epoch && epochs[i - 1].StartOffset <= epochs[i].StartOffset);
+            Invariant.Check(
+                epochs[i - 1].Epoch < epochs[i].Epoch && epochs[i - 1].StartOffset <= epochs[i].StartOffset);
         }
         Invariant.Check(epochs.IsEmpty || epochs[^1].StartOffset <= LogEndOffset);
     }

@@ -6,7 +6,12 @@ namespace Milena.Storage;
 
 /// <summary>Appends batches to a log's active segment: validate, roll if needed, write, index, publish.</summary>
 internal sealed class LogAppender(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LogProducers producers, LogReader reader)
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    LeaderEpochs epochs,
+    LogProducers producers,
+    LogReader reader)
 {
     /// <summary>A block or two for each index and each small file that a roll writes.</summary>
     private const int RollBytes = 32 << 10;
@@ -24,21 +29,35 @@ internal sealed class LogAppender(
         var maxBytes = folder.Settings.SegmentBytes;
         if (batch.Length > maxBytes)
         {
-            return Reject(ErrorCode.RecordListTooLarge, $"The batch of {batch.Length} bytes is larger than segment.bytes ({maxBytes}).");
+            return Reject(
+                ErrorCode.RecordListTooLarge,
+                $"The batch of {batch.Length} bytes is larger than segment.bytes ({maxBytes}).");
         }
         var marker = TryReadMarker(header, batch);
         if (header.HasProducerId)
         {
-            var error = producers.States.ValidateBatch(header, origin, marker, entry, out var original, out var message);
-            if (error == ErrorCode.DuplicateSequenceNumber) return HandleDuplicate(batch, header, original);
-            if (error != ErrorCode.None) return Reject(error, message);
+            var error = producers.States.ValidateBatch(
+                header, origin, marker, entry, out var original, out var message);
+            if (error == ErrorCode.DuplicateSequenceNumber)
+            {
+                return HandleDuplicate(batch, header, original);
+            }
+
+            if (error != ErrorCode.None)
+            {
+                return Reject(error, message);
+            }
         }
 
         header = Stamp(batch, header, leaderEpoch, pendingRecords: 0);
         try
         {
             epochs.Assign(header.LeaderEpoch, header.BaseOffset);
-            if (ShouldRoll(header, pendingBytes: 0)) RollAt(header.BaseOffset);
+            if (ShouldRoll(header, pendingBytes: 0))
+            {
+                RollAt(header.BaseOffset);
+            }
+
             var active = segments.Active;
             WriteRecords(active, batch);
             IndexBatch(active, header, marker, active.Size);
@@ -55,7 +74,8 @@ internal sealed class LogAppender(
     /// <param name="pendingRecords">Records that go before this batch, and are not written yet.</param>
     public RecordBatchHeader Stamp(Span<byte> batch, in RecordBatchHeader header, int leaderEpoch, long pendingRecords)
     {
-        // A log can have a later epoch than its leader by damage, or if its folder was copied. A batch with a descending epoch could not be read.
+        // A log can have a later epoch than its leader by damage, or if its folder was copied. A batch with a
+        // descending epoch could not be read.
         var epoch = Math.Max(leaderEpoch, epochs.Latest ?? leaderEpoch);
         var stamped = header with { BaseOffset = offsets.End + pendingRecords, LeaderEpoch = epoch };
         RecordBatchHeader.SetBaseOffset(batch, stamped.BaseOffset);
@@ -64,7 +84,8 @@ internal sealed class LogAppender(
     }
 
     public bool IsNextOfProducer(in RecordBatchHeader header) =>
-        producers.States.ValidateBatch(header, AppendOrigin.Client, marker: null, Log.AnyTransaction, out _, out _) == ErrorCode.None;
+        producers.States.ValidateBatch(header, AppendOrigin.Client, marker: null, Log.AnyTransaction, out _, out _)
+        == ErrorCode.None;
 
     /// <summary>Whether a stamped batch begins neither a segment nor a leader epoch.</summary>
     public bool ContinuesActiveSegment(in RecordBatchHeader header, int pendingBytes) =>
@@ -88,7 +109,8 @@ internal sealed class LogAppender(
     {
         var hasAppendTime = header.TimestampType == TimestampType.LogAppendTime;
         var appendTime = hasAppendTime ? header.MaxTimestamp : RecordBatchHeader.None;
-        return new AppendResult(ErrorCode.None, header.BaseOffset, header.LastOffset, offsets.Start, appendTime, IsDuplicate: false, null);
+        return new AppendResult(
+            ErrorCode.None, header.BaseOffset, header.LastOffset, offsets.Start, appendTime, IsDuplicate: false, null);
     }
 
     /// <inheritdoc cref="Log.AppendAsFollower"/>
@@ -96,8 +118,15 @@ internal sealed class LogAppender(
     {
         folder.ThrowIfUnusable();
         var error = ValidateFetchedBatches(batches, leaderEpoch, out var validBytes, out var message);
-        if (error != ErrorCode.None) return Reject(error, message);
-        if (validBytes == 0) return CreateResultWithoutOffsets(ErrorCode.None, message: null);
+        if (error != ErrorCode.None)
+        {
+            return Reject(error, message);
+        }
+
+        if (validBytes == 0)
+        {
+            return CreateResultWithoutOffsets(ErrorCode.None, message: null);
+        }
 
         RecordBatchHeader.TryRead(batches, out var first);
         try
@@ -122,7 +151,11 @@ internal sealed class LogAppender(
     public void RollAt(long baseOffset)
     {
         var previous = segments.Active;
-        if (previous.Size == 0 && previous.BaseOffset == baseOffset) return;
+        if (previous.Size == 0 && previous.BaseOffset == baseOffset)
+        {
+            return;
+        }
+
         folder.CheckResources(RollBytes + (producers.States.Count * ProducerSnapshot.EntryBytes));
         previous.Seal(trim: folder.Settings.Preallocate);
         producers.States.EndOffset = baseOffset;
@@ -133,7 +166,10 @@ internal sealed class LogAppender(
         {
             var keptSegments = previous.Size == 0 ? segments.All[..^1] : segments.All;
             segments.All = [.. keptSegments, segment];
-            if (previous.Size == 0) segments.MarkForDeletion(previous);
+            if (previous.Size == 0)
+            {
+                segments.MarkForDeletion(previous);
+            }
         }
         RenewRollJitter();
         StorageEvents.Rolled(folder.Environment.Logger, folder.TopicPartition, baseOffset);
@@ -160,7 +196,8 @@ internal sealed class LogAppender(
     private AppendResult CreateResultWithoutOffsets(ErrorCode error, string? message) =>
         new(error, BaseOffset: -1, LastOffset: -1, offsets.Start, LogAppendTimeMs: -1, IsDuplicate: false, message);
 
-    private AppendResult HandleDuplicate(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in ProducerBatch original)
+    private AppendResult HandleDuplicate(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, in ProducerBatch original)
     {
         var mayShareProducerIds = folder.Settings is { MayShareProducerIds: true } or { OwnFromEpoch: > 0 };
         if (mayShareProducerIds && HasDifferentRecords(original, batch))
@@ -170,7 +207,9 @@ internal sealed class LogAppender(
                 $"Producer {header.ProducerId} has sent other records with sequence {header.BaseSequence} before. Another producer may have got "
                     + "the same id from the source of a mirror. Restart this producer, so that it gets a new id.");
         }
-        return new(ErrorCode.None, original.FirstOffset, original.LastOffset, offsets.Start, original.Timestamp, IsDuplicate: true, null);
+        return new(
+            ErrorCode.None, original.FirstOffset, original.LastOffset, offsets.Start, original.Timestamp,
+            IsDuplicate: true, null);
     }
 
     // A running producer cannot be made to take a new id. If it got its id here before mirroring began, a producer of
@@ -178,8 +217,13 @@ internal sealed class LogAppender(
     // compared, because some clients set them again when they retry.
     private bool HasDifferentRecords(in ProducerBatch stored, ReadOnlySpan<byte> batch)
     {
-        using var slice = reader.Read(stored.FirstOffset, stored.LastOffset + 1, maxBytes: 0, atLeastOneBatch: true, out _);
-        if (slice is null) return false;
+        using var slice = reader.Read(
+            stored.FirstOffset, stored.LastOffset + 1, maxBytes: 0, atLeastOneBatch: true, out _);
+        if (slice is null)
+        {
+            return false;
+        }
+
         var sentHashes = new Dictionary<long, (ulong Key, ulong Value)>();
         var firstOffset = stored.FirstOffset;
         LogReplay.Run(batch, from: long.MinValue, (in _, in record) =>
@@ -203,7 +247,8 @@ internal sealed class LogAppender(
         (XxHash3.HashToUInt64(record.Key), XxHash3.HashToUInt64(record.Value));
 
     /// <param name="validBytes">Without an error, the length of the batches that are to be appended.</param>
-    private ErrorCode ValidateFetchedBatches(ReadOnlySpan<byte> batches, int leaderEpoch, out int validBytes, out string? message)
+    private ErrorCode ValidateFetchedBatches(
+        ReadOnlySpan<byte> batches, int leaderEpoch, out int validBytes, out string? message)
     {
         validBytes = 0;
         message = null;
@@ -217,15 +262,27 @@ internal sealed class LogAppender(
                 message = $"There is no batch at byte {validBytes}.";
                 return ErrorCode.CorruptMessage;
             }
-            if (header.SizeInBytes > rest.Length) break;
+            if (header.SizeInBytes > rest.Length)
+            {
+                break;
+            }
+
             if (header.LeaderEpoch > leaderEpoch)
             {
-                if (validBytes > 0) break;
+                if (validBytes > 0)
+                {
+                    break;
+                }
+
                 message = $"The batch at offset {header.BaseOffset} has epoch {header.LeaderEpoch}, and came from the leader of epoch {leaderEpoch}.";
                 return ErrorCode.UnknownLeaderEpoch;
             }
             message = FindBatchFault(header, rest[..header.SizeInBytes], endOffset, lastEpoch);
-            if (message is not null) return ErrorCode.CorruptMessage;
+            if (message is not null)
+            {
+                return ErrorCode.CorruptMessage;
+            }
+
             validBytes += header.SizeInBytes;
             endOffset = header.NextOffset;
             lastEpoch = header.LeaderEpoch;
@@ -234,12 +291,25 @@ internal sealed class LogAppender(
     }
 
     /// <returns>Null if the batch is intact and continues a log with this end offset and last epoch.</returns>
-    private static string? FindBatchFault(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long endOffset, int lastEpoch)
+    private static string? FindBatchFault(
+        in RecordBatchHeader header, ReadOnlySpan<byte> batch, long endOffset, int lastEpoch)
     {
         var offset = header.BaseOffset;
-        if (header.LastOffsetDelta < 0 || offset < endOffset) return $"The batch at offset {offset} does not follow the log end offset {endOffset}.";
-        if (RecordBatchHeader.ComputeCrc(batch) != header.Crc) return $"The batch at offset {offset} is corrupt: its CRC does not match.";
-        if (header.LeaderEpoch < lastEpoch) return $"The batch at offset {offset} has epoch {header.LeaderEpoch}, after epoch {lastEpoch}.";
+        if (header.LastOffsetDelta < 0 || offset < endOffset)
+        {
+            return $"The batch at offset {offset} does not follow the log end offset {endOffset}.";
+        }
+
+        if (RecordBatchHeader.ComputeCrc(batch) != header.Crc)
+        {
+            return $"The batch at offset {offset} is corrupt: its CRC does not match.";
+        }
+
+        if (header.LeaderEpoch < lastEpoch)
+        {
+            return $"The batch at offset {offset} has epoch {header.LeaderEpoch}, after epoch {lastEpoch}.";
+        }
+
         return null;
     }
 
@@ -255,8 +325,8 @@ internal sealed class LogAppender(
             {
                 WriteRun(batches[runStart..position]);
                 runStart = position;
-                // Roll at the log end offset, so that a gap left by compaction falls inside the new segment. Recovery would mistake a gap between two
-                // segments for records lost in a crash.
+                // Roll at the log end offset, so that a gap left by compaction falls inside the new segment. Recovery
+                // would mistake a gap between two segments for records lost in a crash.
                 var fitsRelativeOffset = header.LastOffset - offsets.End <= int.MaxValue;
                 var baseOffset = fitsRelativeOffset ? offsets.End : header.BaseOffset;
                 RollAt(baseOffset);
@@ -268,7 +338,11 @@ internal sealed class LogAppender(
 
     private void WriteRun(ReadOnlySpan<byte> run)
     {
-        if (run.IsEmpty) return;
+        if (run.IsEmpty)
+        {
+            return;
+        }
+
         var active = segments.Active;
         WriteRecords(active, run);
         var start = active.Size;
@@ -293,7 +367,11 @@ internal sealed class LogAppender(
         catch (Exception error) when (error.IsShortage())
         {
             var mayBeTorn = Shortages.Classify(error) is Shortage.Space or Shortage.Memory;
-            if (mayBeTorn) active.CutToSize();
+            if (mayBeTorn)
+            {
+                active.CutToSize();
+            }
+
             throw folder.RejectWrite(error);
         }
     }
@@ -301,7 +379,11 @@ internal sealed class LogAppender(
     /// <summary>Adds a written batch to the segment's indexes and to the producer state.</summary>
     private void IndexBatch(Segment active, in RecordBatchHeader header, in EndTransactionMarker? marker, int position)
     {
-        if (Invariant.Enabled) Invariant.Check(header.BaseOffset >= producers.States.EndOffset && active.CanHold(header.LastOffset));
+        if (Invariant.Enabled)
+        {
+            Invariant.Check(header.BaseOffset >= producers.States.EndOffset && active.CanHold(header.LastOffset));
+        }
+
         active.IndexBatch(header, position, folder.Settings.IndexIntervalBytes);
         var states = producers.States;
         if (!header.HasProducerId)
@@ -313,23 +395,48 @@ internal sealed class LogAppender(
         if (completed is { Aborted: true } aborted)
         {
             active.Transactions.Append(
-                new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, states.LastStableOffset(aborted)));
+                new AbortedTransaction(
+                    aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, states.LastStableOffset(aborted)));
         }
-        if (header.IsTransactional) producers.PublishFirstUnstableOffset();
+        if (header.IsTransactional)
+        {
+            producers.PublishFirstUnstableOffset();
+        }
     }
 
-    /// <param name="pendingBytes">Bytes that go into the active segment before this batch, and are not written yet.</param>
+    /// <param name="pendingBytes">
+    /// Bytes that go into the active segment before this batch, and are not written yet.
+    /// </param>
     private bool ShouldRoll(in RecordBatchHeader header, int pendingBytes)
     {
         var active = segments.Active;
         var settings = folder.Settings;
-        if (!active.CanHold(header.LastOffset)) return true;
+        if (!active.CanHold(header.LastOffset))
+        {
+            return true;
+        }
+
         var size = (long)active.Size + pendingBytes;
-        if (size == 0) return false;
-        if (size + header.SizeInBytes > settings.SegmentBytes) return true;
-        if (active.Offsets.Count >= settings.SegmentIndexBytes / OffsetIndex.EntryBytes) return true;
+        if (size == 0)
+        {
+            return false;
+        }
+
+        if (size + header.SizeInBytes > settings.SegmentBytes)
+        {
+            return true;
+        }
+
+        if (active.Offsets.Count >= settings.SegmentIndexBytes / OffsetIndex.EntryBytes)
+        {
+            return true;
+        }
+
         // Keep space for the entry that is added when the segment is sealed.
-        if (active.Times.Count >= (settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1) return true;
+        if (active.Times.Count >= (settings.SegmentIndexBytes / TimeIndex.EntryBytes) - 1)
+        {
+            return true;
+        }
 
         return GetSegmentAgeMs(active, header) > GetMaxSegmentAgeMs(settings) - _rollJitterMs;
     }
@@ -359,10 +466,15 @@ internal sealed class LogAppender(
     /// <returns>The exception to throw, after the bytes of the failed write are removed.</returns>
     private LogIOException FailAppend(Exception error)
     {
-        if (error is LogIOException { LeavesLogIntact: true } rejection) return rejection;
+        if (error is LogIOException { LeavesLogIntact: true } rejection)
+        {
+            return rejection;
+        }
+
         try
         {
-            // Shrinking a file works even on a full disk. If it fails anyway, the next recovery finds the torn batch and removes it.
+            // Shrinking a file works even on a full disk. If it fails anyway, the next recovery finds the torn batch
+            // and removes it.
             segments.Active.CutToSize();
         }
         catch (Exception cutError) when (cutError.IsDiskErrorOrShortage())

@@ -3,10 +3,13 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>Copies a partition's log to a second log. Meanwhile the source may grow, be truncated or lose its oldest records.</summary>
+/// <summary>
+/// Copies a partition's log to a second log. Meanwhile the source may grow, be truncated or lose its oldest records.
+/// </summary>
 /// <remarks>
-/// The caller must be the only writer of the target. A leader epoch and an offset identify one record. So the target is part of the source exactly if
-/// the source's end offset for the target's last epoch is not below the target's end (KIP-279). Anything else is truncated from the target.
+/// The caller must be the only writer of the target. A leader epoch and an offset identify one record. So the target is
+/// part of the source exactly if the source's end offset for the target's last epoch is not below the target's end
+/// (KIP-279). Anything else is truncated from the target.
 /// </remarks>
 public sealed class LogCopy(Log source, Log target)
 {
@@ -17,7 +20,8 @@ public sealed class LogCopy(Log source, Log target)
     public long Copied { get; private set; }
 
     /// <summary>
-    /// Whether <paramref name="other"/> holds every record of <paramref name="log"/>, apart from those below its own log start offset.
+    /// Whether <paramref name="other"/> holds every record of <paramref name="log"/>, apart from those below its own
+    /// log start offset.
     /// </summary>
     public static bool IsPartOf(Log log, Log other)
     {
@@ -46,18 +50,27 @@ public sealed class LogCopy(Log source, Log target)
         var wasTruncated = TruncateDivergentRecords();
         if (wasTruncated)
         {
-            // Flush the truncation. Otherwise a crash could bring the removed records back, below those that are copied next.
+            // Flush the truncation. Otherwise a crash could bring the removed records back, below those that are copied
+            // next.
             target.Flush();
         }
         var from = Math.Max(target.LogEndOffset, source.LogStartOffset);
         using var slice = source.Read(from, source.LogEndOffset, maxBytes, atLeastOneBatch: true, out var info);
         ObjectDisposedException.ThrowIf(info.Error == ErrorCode.NotLeaderOrFollower, source);
         if (info.Error == ErrorCode.CorruptMessage)
-            throw new InvalidDataException($"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
+        {
+            throw new InvalidDataException(
+                $"The log of {source.TopicPartition} holds no whole batch at offset {from}.");
+        }
+
         var purgedOffset = source.PurgedOffset;
         if (target.MustAdoptPurgedOffset(purgedOffset))
         {
-            if (target.HasMissedTombstones(purgedOffset)) target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
+            if (target.HasMissedTombstones(purgedOffset))
+            {
+                target.TruncateFullyAndStartAt(source.FirstSegmentOffset);
+            }
+
             target.Flush();
             target.AdoptPurgedOffset(purgedOffset);
             return true;
@@ -69,15 +82,26 @@ public sealed class LogCopy(Log source, Log target)
             target.TruncateFullyAndStartAt(startOffset);
             target.Flush();
         }
-        if (target.Settings.OwnFromEpoch != source.Settings.OwnFromEpoch) target.UpdateSettings(source.Settings);
-        if (slice is not null && !TryAppend(slice, truncations)) return true;
+        if (target.Settings.OwnFromEpoch != source.Settings.OwnFromEpoch)
+        {
+            target.UpdateSettings(source.Settings);
+        }
+
+        if (slice is not null && !TryAppend(slice, truncations))
+        {
+            return true;
+        }
+
         target.AdvanceLogStartOffset(Math.Min(source.LogStartOffset, target.LogEndOffset));
-        // The offset is out of range if the source was truncated or its start moved meanwhile. Another step is needed then.
+        // The offset is out of range if the source was truncated or its start moved meanwhile. Another step is needed
+        // then.
         return slice is not null || info.Error == ErrorCode.OffsetOutOfRange;
     }
 
     /// <summary>Copies all remaining records. The source must not be written meanwhile.</summary>
-    /// <exception cref="InvalidDataException">As for <see cref="Step"/>; or the end of the source cannot be reached.</exception>
+    /// <exception cref="InvalidDataException">
+    /// As for <see cref="Step"/>; or the end of the source cannot be reached.
+    /// </exception>
     public void Finish(int maxBytes)
     {
         while (Step(maxBytes))
@@ -89,7 +113,10 @@ public sealed class LogCopy(Log source, Log target)
                 $"The copy of {source.TopicPartition} ends at {target.LogEndOffset}, and what is copied at {source.LogEndOffset}.");
         }
         // Also copy a leader epoch that has no records yet.
-        if (source.LeaderEpochs.Latest is { } epoch) target.AssignLeaderEpoch(epoch);
+        if (source.LeaderEpochs.Latest is { } epoch)
+        {
+            target.AssignLeaderEpoch(epoch);
+        }
     }
 
     /// <returns>False if the source was truncated meanwhile: the bytes read may not continue the target.</returns>
@@ -99,9 +126,17 @@ public sealed class LogCopy(Log source, Log target)
         try
         {
             var bytesRead = slice.Read(0, buffer.AsSpan(0, slice.Length));
-            if (source.Segments.Truncations != truncations) return false;
+            if (source.Segments.Truncations != truncations)
+            {
+                return false;
+            }
+
             var result = target.AppendAsFollower(buffer.AsSpan(0, bytesRead));
-            if (result.Error != ErrorCode.None) throw new InvalidDataException(result.Message);
+            if (result.Error != ErrorCode.None)
+            {
+                throw new InvalidDataException(result.Message);
+            }
+
             Copied += bytesRead;
             return true;
         }
@@ -119,7 +154,11 @@ public sealed class LogCopy(Log source, Log target)
         while (target.LeaderEpochs.Latest is { } epoch)
         {
             var sourceEnd = source.EndOffsetForEpoch(epoch);
-            if (sourceEnd.Epoch == epoch && sourceEnd.EndOffset >= target.LogEndOffset) return target.LogEndOffset != previousEndOffset;
+            if (sourceEnd.Epoch == epoch && sourceEnd.EndOffset >= target.LogEndOffset)
+            {
+                return target.LogEndOffset != previousEndOffset;
+            }
+
             if (sourceEnd == EpochEnd.Unknown)
             {
                 target.TruncateFullyAndStartAt(source.LogStartOffset);
@@ -136,7 +175,11 @@ public sealed class LogCopy(Log source, Log target)
         }
         // The target has no leader epochs. Only very old Kafka versions wrote batches without them.
         var sourceEndOffset = source.LogEndOffset;
-        if (sourceEndOffset < target.LogEndOffset) target.TruncateTo(sourceEndOffset);
+        if (sourceEndOffset < target.LogEndOffset)
+        {
+            target.TruncateTo(sourceEndOffset);
+        }
+
         return target.LogEndOffset != previousEndOffset;
     }
 }

@@ -18,8 +18,13 @@ public sealed record LoadReport(
     ImmutableArray<string> RemovedFolders,
     ImmutableDictionary<TopicPartition, RecoveryReport> Repaired);
 
-/// <summary>One entry of <c>log.dirs</c>: its lock, identity, checkpoints, clean-shutdown marker and partitions.</summary>
-/// <remarks>Shortages and disk errors throw <see cref="LogIOException"/>; the latter are reported to the error sink. Thread-safe.</remarks>
+/// <summary>
+/// One entry of <c>log.dirs</c>: its lock, identity, checkpoints, clean-shutdown marker and partitions.
+/// </summary>
+/// <remarks>
+/// Shortages and disk errors throw <see cref="LogIOException"/>; the latter are reported to the error sink.
+/// Thread-safe.
+/// </remarks>
 public sealed partial class LogDirectory : IDisposable
 {
     public const string LockFile = ".lock";
@@ -27,7 +32,10 @@ public sealed partial class LogDirectory : IDisposable
 
     private const int ClosingThreads = 16;
 
-    /// <summary>Fewer logs are synced one by one after a crash, because a sync of the volume also waits for other programs' files.</summary>
+    /// <summary>
+    /// Fewer logs are synced one by one after a crash, because a sync of the volume also waits for other programs'
+    /// files.
+    /// </summary>
     internal const int MinLogsForVolumeSync = 200;
 
     /// <summary>
@@ -66,27 +74,42 @@ public sealed partial class LogDirectory : IDisposable
     public string FullPath { get; }
     public MetaProperties Identity { get; }
 
-    /// <summary>The directory had no <c>meta.properties</c>: it is new, was emptied, or its disk is not mounted.</summary>
+    /// <summary>
+    /// The directory had no <c>meta.properties</c>: it is new, was emptied, or its disk is not mounted.
+    /// </summary>
     public bool IsNew { get; private init; }
 
     /// <summary>The last process closed every log of the directory.</summary>
     public bool WasCleanShutdown { get; }
 
-    /// <summary>The broker epoch of the previous process; null if that process did not shut down cleanly or had no epoch.</summary>
+    /// <summary>
+    /// The broker epoch of the previous process; null if that process did not shut down cleanly or had no epoch.
+    /// </summary>
     public long? PreviousBrokerEpoch { get; }
 
     public IReadOnlyDictionary<TopicPartition, Log> Logs => _logs;
 
     public bool HasPostponedRemovals => _folders.HasPostponedRemovals;
 
-    /// <summary>The partitions that had a checkpoint and no folder when the logs were loaded. After a crash, some were just deleted.</summary>
-    public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } = ImmutableDictionary<TopicPartition, long>.Empty;
+    /// <summary>
+    /// The partitions that had a checkpoint and no folder when the logs were loaded. After a crash, some were just
+    /// deleted.
+    /// </summary>
+    public IReadOnlyDictionary<TopicPartition, long> MissingLogs { get; private set; } =
+        ImmutableDictionary<TopicPartition, long>.Empty;
 
-    /// <summary>Creates the directory if it is missing, locks it, and checks or writes its cluster id and node id.</summary>
+    /// <summary>
+    /// Creates the directory if it is missing, locks it, and checks or writes its cluster id and node id.
+    /// </summary>
     /// <param name="clusterId">The cluster that this node belongs to.</param>
     /// <param name="problem">If the result is false, a sentence that explains why.</param>
     public static bool TryOpen(
-        string path, string clusterId, int nodeId, LogEnvironment environment, out LogDirectory? directory, out string problem)
+        string path,
+        string clusterId,
+        int nodeId,
+        LogEnvironment environment,
+        out LogDirectory? directory,
+        out string problem)
     {
         directory = null;
         path = Path.GetFullPath(path);
@@ -116,7 +139,11 @@ public sealed partial class LogDirectory : IDisposable
 
             // Rethrow a shortage, so that startup waits until it ends. A full disk may stay full, so it counts as
             // failed instead, and does not delay the node's other disks.
-            if (Shortages.Classify(error) is not (Shortage.None or Shortage.Space)) throw;
+            if (Shortages.Classify(error) is not (Shortage.None or Shortage.Space))
+            {
+                throw;
+            }
+
             environment.Errors.DiskFailed(path, error);
             problem = $"The log directory '{path}' cannot be used: {error.Message}";
             return false;
@@ -124,18 +151,25 @@ public sealed partial class LogDirectory : IDisposable
     }
 
     /// <summary>
-    /// Writes the broker's new epoch into the clean-shutdown marker, if the marker exists. A process that ends before it has loaded its logs has lost
-    /// nothing, and the next process needs this epoch to prove that to the controller.
+    /// Writes the broker's new epoch into the clean-shutdown marker, if the marker exists. A process that ends before
+    /// it has loaded its logs has lost nothing, and the next process needs this epoch to prove that to the controller.
     /// </summary>
     public void Registered(long brokerEpoch) => GuardDiskAccess(() =>
     {
-        if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile))) WriteCleanShutdownMarker(brokerEpoch);
+        if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile)))
+        {
+            WriteCleanShutdownMarker(brokerEpoch);
+        }
     });
 
-    /// <summary>Whether this directory was empty at a start that lacked the other one. It may be the mount point of that disk.</summary>
+    /// <summary>
+    /// Whether this directory was empty at a start that lacked the other one. It may be the mount point of that disk.
+    /// </summary>
     public bool MayStandInFor(Guid directoryId) => _environment.Disk.FileExists(GetStandInMarkerPath(directoryId));
 
-    /// <summary>Makes <see cref="MayStandInFor"/> true at later starts too, when this directory has logs of its own.</summary>
+    /// <summary>
+    /// Makes <see cref="MayStandInFor"/> true at later starts too, when this directory has logs of its own.
+    /// </summary>
     public void MarkAsStandInFor(Guid directoryId) =>
         GuardDiskAccess(() => _environment.Disk.Replace(GetStandInMarkerPath(directoryId), [], sync: true));
 
@@ -153,60 +187,87 @@ public sealed partial class LogDirectory : IDisposable
         }
     }
 
-    /// <summary>Opens all partition folders in parallel, then deletes the clean-shutdown marker, because this process may now append.</summary>
-    /// <param name="settings">Also called for topics that no longer exist. The caller must set aside logs that the metadata does not know.</param>
+    /// <summary>
+    /// Opens all partition folders in parallel, then deletes the clean-shutdown marker, because this process may now
+    /// append.
+    /// </summary>
+    /// <param name="settings">
+    /// Also called for topics that no longer exist. The caller must set aside logs that the metadata does not know.
+    /// </param>
     /// <param name="threads">The broker's <c>num.recovery.threads.per.data.dir</c>.</param>
     public LoadReport LoadLogs(Func<TopicPartition, LogSettings> settings, int threads) => GuardDiskAccess(() =>
     {
         var scan = FolderScan.Take(_environment.Disk, FullPath);
-        foreach (var folder in scan.ToDelete) _folders.DeleteMarked(folder);
+        foreach (var folder in scan.ToDelete)
+        {
+            _folders.DeleteMarked(folder);
+        }
+
         MissingLogs = _checkpoints.KnownEnds.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
         RecoverLogs(scan.Partitions, settings, threads);
-        // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat new records at those offsets as
-        // durable, committed or compacted.
-        foreach (var log in _logs.Values) _checkpoints.LowerAfterTruncation(log);
+        // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat
+        // new records at those offsets as durable, committed or compacted.
+        foreach (var log in _logs.Values)
+        {
+            _checkpoints.LowerAfterTruncation(log);
+        }
+
         _checkpoints.ReplaceLostRecoveryPoints();
         RunInParallel(scan.Futures, threads, folder => LoadFutureLog(folder, settings));
-        // Delete the marker only now. Opening a cleanly closed log does not change it, so the marker stays valid during loading.
+        // Delete the marker only now. Opening a cleanly closed log does not change it, so the marker stays valid during
+        // loading.
         _environment.Disk.DeleteFile(Path.Combine(FullPath, CleanShutdownFile));
         _environment.Disk.SyncFolder(FullPath);
-        var repaired = _logs.Values.Where(log => !log.Recovery.IsClean).ToImmutableDictionary(log => log.TopicPartition, log => log.Recovery);
+        var repaired = _logs.Values.Where(log => !log.Recovery.IsClean)
+            .ToImmutableDictionary(log => log.TopicPartition, log => log.Recovery);
         return new LoadReport(scan.Stray, scan.Unknown, scan.ToDelete, repaired);
     });
 
     /// <summary>Creates or opens one partition's log; the folder's name is made durable.</summary>
     /// <param name="syncsName">False if the caller calls <see cref="BindNewLog"/> before the log is used.</param>
-    public Log OpenLog(TopicPartition topicPartition, LogSettings settings, bool syncsName = true) => GuardDiskAccess(() =>
-    {
-        lock (_openLock)
+    public Log OpenLog(TopicPartition topicPartition, LogSettings settings, bool syncsName = true) =>
+        GuardDiskAccess(() =>
         {
-            if (_logs.TryGetValue(topicPartition, out var existingLog)) return existingLog;
-            ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
-            var folder = _folders.ChoosePath(topicPartition);
-            Log log;
-            if (_environment.Disk.FolderExists(folder))
+            lock (_openLock)
             {
-                var recovery = _checkpoints.GetRecoveryState(topicPartition, WasCleanShutdown);
-                log = Log.Open(folder, settings, _environment, recovery);
-            }
-            else
-            {
-                log = CreateLog(topicPartition, folder, settings);
-            }
+                if (_logs.TryGetValue(topicPartition, out var existingLog))
+                {
+                    return existingLog;
+                }
 
-            if (syncsName) _environment.Disk.SyncFolder(FullPath);
-            RegisterLog(log);
-            return log;
-        }
-    });
+                ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
+                var folder = _folders.ChoosePath(topicPartition);
+                Log log;
+                if (_environment.Disk.FolderExists(folder))
+                {
+                    var recovery = _checkpoints.GetRecoveryState(topicPartition, WasCleanShutdown);
+                    log = Log.Open(folder, settings, _environment, recovery);
+                }
+                else
+                {
+                    log = CreateLog(topicPartition, folder, settings);
+                }
 
-    /// <summary>Replaces a log that <see cref="Log.IsInterrupted"/>. The caller must keep it from being deleted meanwhile.</summary>
+                if (syncsName)
+                {
+                    _environment.Disk.SyncFolder(FullPath);
+                }
+
+                RegisterLog(log);
+                return log;
+            }
+        });
+
+    /// <summary>
+    /// Replaces a log that <see cref="Log.IsInterrupted"/>. The caller must keep it from being deleted meanwhile.
+    /// </summary>
     public Log ReopenLog(Log interrupted) => GuardDiskAccess(() =>
     {
         var log = interrupted.Reopen();
         try
         {
-            // The interrupted change may have been a truncation. Lower the checkpoints before any writer can find the new log.
+            // The interrupted change may have been a truncation. Lower the checkpoints before any writer can find the
+            // new log.
             _checkpoints.LowerAfterTruncation(interrupted);
         }
         catch
@@ -219,8 +280,8 @@ public sealed partial class LogDirectory : IDisposable
     });
 
     /// <summary>
-    /// Binds a new log to its topic id, with one sync for all logs of a topic. The log's name becomes durable with its first flush. After an error
-    /// the log is closed and forgotten, so that it can be created again.
+    /// Binds a new log to its topic id, with one sync for all logs of a topic. The log's name becomes durable with its
+    /// first flush. After an error the log is closed and forgotten, so that it can be created again.
     /// </summary>
     public void BindNewLog(Log log, Guid topicId)
     {
@@ -232,22 +293,34 @@ public sealed partial class LogDirectory : IDisposable
         {
             _logs.TryRemove(KeyValuePair.Create(log.TopicPartition, log));
             log.Dispose();
-            if (error.IsShortage() && log.LogEndOffset == 0) GuardDiskAccess(() => _folders.Delete(log.TopicPartition, log.Folder));
+            if (error.IsShortage() && log.LogEndOffset == 0)
+            {
+                GuardDiskAccess(() => _folders.Delete(log.TopicPartition, log.Folder));
+            }
+
             throw;
         }
     }
 
     /// <summary>
-    /// Closes a partition's log and deletes its folder. The folder is renamed first, so that a crash leaves no half-deleted partition.
+    /// Closes a partition's log and deletes its folder. The folder is renamed first, so that a crash leaves no
+    /// half-deleted partition.
     /// </summary>
     public void DeleteLog(TopicPartition topicPartition)
     {
-        if (MarkDeleted(topicPartition) is { } folder) DeleteMarked(folder);
+        if (MarkDeleted(topicPartition) is { } folder)
+        {
+            DeleteMarked(folder);
+        }
     }
 
     /// <summary>The quick first half of <see cref="DeleteLog"/>: closes the log and renames its folder.</summary>
-    /// <returns>The folder to delete, which the next start does at the latest; null if there is no such log, or both are postponed.</returns>
-    public string? MarkDeleted(TopicPartition topicPartition) => CloseLogAndMarkFolder(topicPartition, _folders.MarkDeleted);
+    /// <returns>
+    /// The folder to delete, which the next start does at the latest; null if there is no such log, or both are
+    /// postponed.
+    /// </returns>
+    public string? MarkDeleted(TopicPartition topicPartition) =>
+        CloseLogAndMarkFolder(topicPartition, _folders.MarkDeleted);
 
     /// <param name="folder">From <see cref="MarkDeleted"/>.</param>
     public void DeleteMarked(string folder) => GuardDiskAccess(() => _folders.DeleteMarked(folder));
@@ -255,14 +328,19 @@ public sealed partial class LogDirectory : IDisposable
     /// <summary>Renames and deletes the folders whose removal a shortage has postponed. Call it on a timer.</summary>
     public void FinishRemovals() => GuardDiskAccess(_folders.FinishRemovals);
 
-    /// <summary>Closes the log of a partition that the metadata does not know, and renames its folder; the records stay there.</summary>
+    /// <summary>
+    /// Closes the log of a partition that the metadata does not know, and renames its folder; the records stay there.
+    /// </summary>
     /// <returns>The folder's new path; null when there is no such log.</returns>
-    public string? MarkStray(TopicPartition topicPartition) => CloseLogAndMarkFolder(topicPartition, _folders.MarkStray);
+    public string? MarkStray(TopicPartition topicPartition) =>
+        CloseLogAndMarkFolder(topicPartition, _folders.MarkStray);
 
     /// <summary>The volume's total and usable bytes, for DescribeLogDirs (KIP-827).</summary>
     public (long TotalBytes, long UsableBytes) Space() => GuardDiskAccess(() => _environment.Disk.Space(FullPath));
 
-    /// <summary>Checkpoints the recovery point, high watermark and log start offset of each log, for the next start.</summary>
+    /// <summary>
+    /// Checkpoints the recovery point, high watermark and log start offset of each log, for the next start.
+    /// </summary>
     public void WriteCheckpoints() => GuardDiskAccess(_checkpoints.WriteChanged);
 
     /// <inheritdoc cref="DirectoryCheckpoints.LowerAfterTruncation"/>
@@ -274,11 +352,18 @@ public sealed partial class LogDirectory : IDisposable
     /// <inheritdoc cref="DirectoryCheckpoints.PersistCleanedOffsets"/>
     internal void KeepCleaned() => GuardDiskAccess(_checkpoints.PersistCleanedOffsets);
 
-    /// <summary>Closes every log, writes the checkpoints and the clean-shutdown marker if no log has failed, and unlocks the directory.</summary>
+    /// <summary>
+    /// Closes every log, writes the checkpoints and the clean-shutdown marker if no log has failed, and unlocks the
+    /// directory.
+    /// </summary>
     /// <param name="brokerEpoch">-1 when it is not known.</param>
     public void Close(long brokerEpoch = -1)
     {
-        if (_checkpoints.IsClosed) return;
+        if (_checkpoints.IsClosed)
+        {
+            return;
+        }
+
         try
         {
             // Close in parallel: syncing many files at once costs the disk little more than syncing one.
@@ -302,8 +387,16 @@ public sealed partial class LogDirectory : IDisposable
     /// <summary>Closes the logs and unlocks the directory without writing anything, as a crash would.</summary>
     public void Dispose()
     {
-        if (!_checkpoints.Close()) return;
-        foreach (var log in GetLogsAndFutures()) log.Dispose();
+        if (!_checkpoints.Close())
+        {
+            return;
+        }
+
+        foreach (var log in GetLogsAndFutures())
+        {
+            log.Dispose();
+        }
+
         _directoryLock.Dispose();
     }
 
@@ -314,24 +407,34 @@ public sealed partial class LogDirectory : IDisposable
         _checkpoints.RemoveStaleEntries(partition);
         try
         {
-            var log = Log.Open(folder, settings, _environment, _checkpoints.GetRecoveryState(partition, WasCleanShutdown));
+            var log = Log.Open(
+                folder, settings, _environment, _checkpoints.GetRecoveryState(partition, WasCleanShutdown));
             log.MarkComplete();
             return log;
         }
         catch (LogIOException error) when (error.IsShortage())
         {
-            if (_environment.Disk.FolderExists(folder)) _folders.Delete(partition, folder);
+            if (_environment.Disk.FolderExists(folder))
+            {
+                _folders.Delete(partition, folder);
+            }
+
             throw;
         }
     }
 
     private void RegisterLog(Log log)
     {
-        if (_logs.Count >= MaxUnusedOpenLogs) log.Segments.Active.File.TryClose();
+        if (_logs.Count >= MaxUnusedOpenLogs)
+        {
+            log.Segments.Active.File.TryClose();
+        }
+
         _logs[log.TopicPartition] = log;
     }
 
-    private void RecoverLogs(IReadOnlyDictionary<TopicPartition, string> folders, Func<TopicPartition, LogSettings> settings, int threads)
+    private void RecoverLogs(
+        IReadOnlyDictionary<TopicPartition, string> folders, Func<TopicPartition, LogSettings> settings, int threads)
     {
         var syncsWholeVolume = !WasCleanShutdown && folders.Count >= MinLogsForVolumeSync;
         using var volume = syncsWholeVolume ? _environment.Disk.TryOpenVolume(FullPath) : null;
@@ -339,7 +442,10 @@ public sealed partial class LogDirectory : IDisposable
         {
             RunInParallel(folders.Keys, threads, partition =>
             {
-                var recovery = _checkpoints.GetRecoveryState(partition, WasCleanShutdown) with { CallerSyncs = volume is not null };
+                var recovery = _checkpoints.GetRecoveryState(partition, WasCleanShutdown) with
+                {
+                    CallerSyncs = volume is not null,
+                };
                 RegisterLog(Log.Open(folders[partition], settings(partition), _environment, recovery));
             });
         }
@@ -349,11 +455,14 @@ public sealed partial class LogDirectory : IDisposable
             volume?.Sync();
         }
         _topicIds.RestoreIds();
-        if (!WasCleanShutdown && volume is null) _topicIds.SyncInterrupted();
+        if (!WasCleanShutdown && volume is null)
+        {
+            _topicIds.SyncInterrupted();
+        }
     }
 
-    // A log that fails while closing has already reported to the error sink. The other logs still close, but the directory gets no
-    // clean-shutdown marker.
+    // A log that fails while closing has already reported to the error sink. The other logs still close, but the
+    // directory gets no clean-shutdown marker.
     private static void CloseLogIgnoringFailure(Log log)
     {
         try
@@ -367,10 +476,20 @@ public sealed partial class LogDirectory : IDisposable
     }
 
     private static bool TryReadOrCreateIdentity(
-        IDisk disk, string path, string clusterId, int nodeId, LogEnvironment environment, out MetaProperties? identity, out string problem)
+        IDisk disk,
+        string path,
+        string clusterId,
+        int nodeId,
+        LogEnvironment environment,
+        out MetaProperties? identity,
+        out string problem)
     {
         identity = MetaProperties.TryRead(disk, path, out problem);
-        if (problem.Length > 0) return false;
+        if (problem.Length > 0)
+        {
+            return false;
+        }
+
         if (identity is null)
         {
             identity = new MetaProperties(clusterId, nodeId, environment.NextUuid());
@@ -412,9 +531,14 @@ public sealed partial class LogDirectory : IDisposable
         _environment.Disk.Replace(Path.Combine(FullPath, CleanShutdownFile), content, sync: true);
     }
 
-    private string? CloseLogAndMarkFolder(TopicPartition topicPartition, Func<TopicPartition, string, string?> markFolder)
+    private string? CloseLogAndMarkFolder(
+        TopicPartition topicPartition, Func<TopicPartition, string, string?> markFolder)
     {
-        if (!_logs.TryRemove(topicPartition, out var log)) return null;
+        if (!_logs.TryRemove(topicPartition, out var log))
+        {
+            return null;
+        }
+
         log.Dispose();
         return GuardDiskAccess(() => markFolder(topicPartition, log.Folder));
     }
@@ -448,7 +572,10 @@ public sealed partial class LogDirectory : IDisposable
         }
 
         Task.WaitAll(workers);
-        if (failures.TryPeek(out var failure)) throw failure;
+        if (failures.TryPeek(out var failure))
+        {
+            throw failure;
+        }
     }
 
     private string GetStandInMarkerPath(Guid directoryId) => Path.Combine(FullPath, $"stands-in-for-{directoryId:N}");

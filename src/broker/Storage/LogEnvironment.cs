@@ -8,15 +8,22 @@ namespace Milena.Storage;
 /// <summary>Receives every disk error that is no shortage, and takes the log directory offline.</summary>
 public interface IDiskErrorSink
 {
-    /// <summary>Called on whichever thread met the error, at least once per failing log; must not block or throw.</summary>
+    /// <summary>
+    /// Called on whichever thread met the error, at least once per failing log; must not block or throw.
+    /// </summary>
     void DiskFailed(string logDirectory, Exception error);
 
-    /// <summary>The disk works, and the log <see cref="Log.NeedsRepair"/>. Called on any thread; must not block or throw.</summary>
+    /// <summary>
+    /// The disk works, and the log <see cref="Log.NeedsRepair"/>. Called on any thread; must not block or throw.
+    /// </summary>
     void DamageFound(Log log)
     {
     }
 
-    /// <summary>The disk works, and the partition's log <see cref="Log.IsInterrupted"/>. Called on any thread; must not block or throw.</summary>
+    /// <summary>
+    /// The disk works, and the partition's log <see cref="Log.IsInterrupted"/>. Called on any thread; must not block or
+    /// throw.
+    /// </summary>
     void LogInterrupted(TopicPartition partition)
     {
     }
@@ -28,13 +35,14 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>
-    /// Runs slow work in the background: deleting the files of old segments, evicting records from the page cache. The default runs it at once,
-    /// on the calling thread.
+    /// Runs slow work in the background: deleting the files of old segments, evicting records from the page cache. The
+    /// default runs it at once, on the calling thread.
     /// </summary>
     public Action<Action> RunInBackground { get; init; } = static action => action();
 
     /// <summary>
-    /// How many of its newest bytes a follower's log leaves in the page cache; <see cref="LogSettings.Unlimited"/> lets the operating system decide.
+    /// How many of its newest bytes a follower's log leaves in the page cache; <see cref="LogSettings.Unlimited"/> lets
+    /// the operating system decide.
     /// </summary>
     public long CachedBytes { get; init; } = LogSettings.Unlimited;
 
@@ -42,7 +50,9 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
 
     internal TimeSpan MonotonicNow => Clock.GetElapsedTime(0);
 
-    /// <summary>Rounded, because .NET converts timestamps through a double, which can fall just short of a whole millisecond.</summary>
+    /// <summary>
+    /// Rounded, because .NET converts timestamps through a double, which can fall just short of a whole millisecond.
+    /// </summary>
     internal long MonotonicMs => (long)Math.Round(MonotonicNow.TotalMilliseconds);
 
     /// <summary>Reports an error to the sink, unless it is a shortage or was reported before.</summary>
@@ -50,24 +60,43 @@ public sealed record LogEnvironment(IDisk Disk, TimeProvider Clock, Random Rando
     /// <returns>The exception to throw.</returns>
     public LogIOException ReportError(string logDirectory, string what, Exception error)
     {
-        if (error is LogIOException reportedError) return reportedError;
-        if (!error.IsShortage()) Errors.DiskFailed(logDirectory, error);
+        if (error is LogIOException reportedError)
+        {
+            return reportedError;
+        }
+
+        if (!error.IsShortage())
+        {
+            Errors.DiskFailed(logDirectory, error);
+        }
+
         return new LogIOException($"{what}: {error.Message}", error);
     }
 
-    /// <summary>Takes a lock, because the logs of a directory share one generator and a seeded generator is not thread-safe.</summary>
+    /// <summary>
+    /// Takes a lock, because the logs of a directory share one generator and a seeded generator is not thread-safe.
+    /// </summary>
     internal int NextRandom()
     {
-        lock (Random) return Random.Next();
+        lock (Random)
+        {
+            return Random.Next();
+        }
     }
 
     internal Guid NextUuid()
     {
-        lock (Random) return Uuid.New(Random);
+        lock (Random)
+        {
+            return Uuid.New(Random);
+        }
     }
 }
 
-/// <summary>A shortage, or a disk error that was already reported to the error sink. <see cref="Log.Failure"/> tells whether a log goes on.</summary>
+/// <summary>
+/// A shortage, or a disk error that was already reported to the error sink. <see cref="Log.Failure"/> tells whether a
+/// log goes on.
+/// </summary>
 public sealed class LogIOException(string message, Exception inner) : IOException(message, inner)
 {
     /// <summary>A write met a shortage at a point where the log's files and its state in memory agree.</summary>

@@ -2,8 +2,13 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The size of the batches between two offsets of one segment. It holds neither records nor the file.</summary>
-/// <remarks>A waiting fetch asks for its size after each append. An extent keeps its positions, so that only new headers are read.</remarks>
+/// <summary>
+/// The size of the batches between two offsets of one segment. It holds neither records nor the file.
+/// </summary>
+/// <remarks>
+/// A waiting fetch asks for its size after each append. An extent keeps its positions, so that only new headers are
+/// read.
+/// </remarks>
 public sealed record LogExtent
 {
     /// <summary>Beyond this many new batches, a lookup in the index is cheaper than a read of each header.</summary>
@@ -39,7 +44,11 @@ public sealed record LogExtent
         var positions = bounds.Segment.ReadPositions;
         var position = positions.Find(offset) ?? 0;
         var isResumed = TryReadHeader(bounds, position, out var header) && header.BaseOffset == offset;
-        if (!isResumed && !bounds.Segment.TryLocate(offset, bounds.Size, out position, out header)) return null;
+        if (!isResumed && !bounds.Segment.TryLocate(offset, bounds.Size, out position, out header))
+        {
+            return null;
+        }
+
         return new LogExtent
         {
             Positions = positions,
@@ -75,9 +84,16 @@ public sealed record LogExtent
         var position = EndPosition;
         for (var reads = 0; reads < MaxHeaderReads && TryReadHeader(bounds, position, out var header); reads++)
         {
-            if (header.BaseOffset >= endOffset) return position;
+            if (header.BaseOffset >= endOffset)
+            {
+                return position;
+            }
+
             position += header.SizeInBytes;
-            if (header.NextOffset >= endOffset) return position;
+            if (header.NextOffset >= endOffset)
+            {
+                return position;
+            }
         }
         bounds.Segment.TryLocate(endOffset, bounds.Size, out position, out _);
         return position;
@@ -87,6 +103,7 @@ public sealed record LogExtent
     {
         Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
         var length = bounds.Segment.ReadIfPresent(position, bytes);
-        return RecordBatchHeader.TryRead(bytes[..length], out header) == ErrorCode.None && header.SizeInBytes <= bounds.Size - position;
+        return RecordBatchHeader.TryRead(bytes[..length], out header) == ErrorCode.None
+            && header.SizeInBytes <= bounds.Size - position;
     }
 }

@@ -44,7 +44,8 @@ public static class LogFiles
     public static string Name(long baseOffset, string suffix) =>
         baseOffset.ToString("D" + OffsetDigits, CultureInfo.InvariantCulture) + suffix;
 
-    public static string Path(string folder, long baseOffset, string suffix) => System.IO.Path.Combine(folder, Name(baseOffset, suffix));
+    public static string Path(string folder, long baseOffset, string suffix) =>
+        System.IO.Path.Combine(folder, Name(baseOffset, suffix));
 
     /// <summary>The offset in a name such as <c>00000000000000000042.log</c>.</summary>
     public static bool TryParse(string path, string suffix, out long offset)
@@ -57,43 +58,65 @@ public static class LogFiles
     }
 
     /// <summary>The name to rename a partition's folder to before its files are deleted.</summary>
-    public static string DeletedFolder(TopicPartition topicPartition, Guid unique) => CreateMarkedFolderName(topicPartition, unique, DeletedFolderSuffix);
+    public static string DeletedFolder(TopicPartition topicPartition, Guid unique) =>
+        CreateMarkedFolderName(topicPartition, unique, DeletedFolderSuffix);
 
-    public static string StrayFolder(TopicPartition topicPartition, Guid unique) => CreateMarkedFolderName(topicPartition, unique, StrayFolderSuffix);
+    public static string StrayFolder(TopicPartition topicPartition, Guid unique) =>
+        CreateMarkedFolderName(topicPartition, unique, StrayFolderSuffix);
 
     /// <summary>
-    /// The folder of a future replica. The name is never shortened, because the partition is parsed from it: see <see cref="HasFutureFolder"/>.
+    /// The folder of a future replica. The name is never shortened, because the partition is parsed from it: see
+    /// <see cref="HasFutureFolder"/>.
     /// </summary>
-    public static string FutureFolder(TopicPartition topicPartition, Guid unique) => $"{topicPartition}.{unique:N}{FutureFolderSuffix}";
+    public static string FutureFolder(TopicPartition topicPartition, Guid unique) =>
+        $"{topicPartition}.{unique:N}{FutureFolderSuffix}";
 
     /// <summary>Whether the partition's name is short enough for the name of a future folder.</summary>
-    public static bool HasFutureFolder(TopicPartition topicPartition) => FutureFolder(topicPartition, Guid.Empty).Length <= MaxFolderName;
+    public static bool HasFutureFolder(TopicPartition topicPartition) =>
+        FutureFolder(topicPartition, Guid.Empty).Length <= MaxFolderName;
 
-    /// <summary>Another name for a folder whose own name the file system cannot give it, such as <c>1+ORDERS-0</c>.</summary>
+    /// <summary>
+    /// Another name for a folder whose own name the file system cannot give it, such as <c>1+ORDERS-0</c>.
+    /// </summary>
     internal static string NumberedFolder(string name, int number) => $"{number}{NumberSeparator}{name}";
 
     /// <summary>Parses the partition from the name of a replica's or a future replica's folder.</summary>
     public static bool TryParseFolder(string name, out TopicPartition topicPartition, out bool isFuture)
     {
         isFuture = IsMarked(name, FutureFolderSuffix);
-        if (isFuture) name = name[..name.LastIndexOf('.')];
+        if (isFuture)
+        {
+            name = name[..name.LastIndexOf('.')];
+        }
+
         var separator = name.IndexOf(NumberSeparator);
         var isNumbered = separator > 0 && !name.AsSpan(0, separator).ContainsAnyExceptInRange('0', '9');
-        if (isNumbered) name = name[(separator + 1)..];
+        if (isNumbered)
+        {
+            name = name[(separator + 1)..];
+        }
+
         return TopicPartition.TryParse(name, out topicPartition) && topicPartition.ToString() == name;
     }
 
     /// <summary>
-    /// Whether a name is <c>topic-partition.{32 hex digits}</c> plus the suffix. A user's topic that only ends with the suffix does not match.
+    /// Whether a name is <c>topic-partition.{32 hex digits}</c> plus the suffix. A user's topic that only ends with the
+    /// suffix does not match.
     /// </summary>
     internal static bool IsMarked(string name, string suffix)
     {
         const int UniqueDigits = 32;
-        if (!name.EndsWith(suffix, StringComparison.Ordinal)) return false;
+        if (!name.EndsWith(suffix, StringComparison.Ordinal))
+        {
+            return false;
+        }
 
         var stem = name.AsSpan(0, name.Length - suffix.Length);
         var dot = stem.LastIndexOf('.');
-        if (dot <= 0) return false;
+        if (dot <= 0)
+        {
+            return false;
+        }
 
         var uniqueId = stem[(dot + 1)..];
         return uniqueId.Length == UniqueDigits && !uniqueId.ContainsAnyExcept("0123456789abcdef");

@@ -2,9 +2,15 @@ namespace Milena.Storage;
 
 /// <summary>Syncs a log's files, and keeps its recovery point. Runs concurrently with the log's writer.</summary>
 internal sealed class LogFlusher(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LogCompleteness completeness, long recoveryPoint)
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    LeaderEpochs epochs,
+    LogCompleteness completeness,
+    long recoveryPoint)
 {
-    // Flushes take turns. The system reports a write error to only one of two concurrent syncs, and the other would count the records as durable.
+    // Flushes take turns. The system reports a write error to only one of two concurrent syncs, and the other would
+    // count the records as durable.
     private readonly Lock _flushLock = new();
     private readonly Lock _recoveryPointLock = new();
     private long _recoveryPoint = recoveryPoint;
@@ -12,7 +18,9 @@ internal sealed class LogFlusher(
     private long _lastFlushMs = folder.Environment.MonotonicMs;
     private int _syncedTruncations;
 
-    /// <summary>The segment that was active at the last full flush: its name is durable, and so is everything before it.</summary>
+    /// <summary>
+    /// The segment that was active at the last full flush: its name is durable, and so is everything before it.
+    /// </summary>
     private Segment? _flushedSegment;
 
     public long RecoveryPoint => Volatile.Read(ref _recoveryPoint);
@@ -25,31 +33,50 @@ internal sealed class LogFlusher(
     private bool HasUnsyncedSealedSegment => RecoveryPoint < segments.Active.BaseOffset;
 
     private bool HasIntervalPassed =>
-        offsets.End > FlushedOffset && folder.Environment.MonotonicMs - Volatile.Read(ref _lastFlushMs) >= folder.Settings.FlushMs;
+        offsets.End > FlushedOffset
+        && folder.Environment.MonotonicMs - Volatile.Read(ref _lastFlushMs) >= folder.Settings.FlushMs;
 
     public void Flush(long upToOffset)
     {
-        lock (_flushLock) folder.Guard(() => SyncAllFiles(upToOffset));
+        lock (_flushLock)
+        {
+            folder.Guard(() => SyncAllFiles(upToOffset));
+        }
     }
 
     public void FlushRecords()
     {
-        lock (_flushLock) folder.Guard(SyncRecords);
+        lock (_flushLock)
+        {
+            folder.Guard(SyncRecords);
+        }
     }
 
-    /// <summary>Seals the active segment, and makes everything durable with a producer snapshot. Does nothing if the log has failed.</summary>
+    /// <summary>
+    /// Seals the active segment, and makes everything durable with a producer snapshot. Does nothing if the log has
+    /// failed.
+    /// </summary>
     public void FlushForClose(LogProducers producers)
     {
         lock (_flushLock)
         {
-            if (folder.Failure is not null) return;
+            if (folder.Failure is not null)
+            {
+                return;
+            }
+
             folder.GuardWrite(() =>
             {
                 segments.Active.Seal(trim: folder.Settings.Preallocate);
                 var hasNewSnapshot = producers.WriteSnapshot(sync: true);
-                // A log that has not changed since it was opened needs no sync. On a large node that is true of most partitions.
+                // A log that has not changed since it was opened needs no sync. On a large node that is true of most
+                // partitions.
                 var hasSyncedFolder = SyncAllFiles(long.MaxValue);
-                if (hasNewSnapshot && !hasSyncedFolder) folder.Disk.SyncFolder(folder.FullPath);
+                if (hasNewSnapshot && !hasSyncedFolder)
+                {
+                    folder.Disk.SyncFolder(folder.FullPath);
+                }
+
                 epochs.WriteDeferred();
                 completeness.WriteSummary(withActive: true);
             });
@@ -61,11 +88,16 @@ internal sealed class LogFlusher(
     {
         lock (_flushLock)
         {
-            if (folder.HasDiskFailed) throw folder.Failure!;
+            if (folder.HasDiskFailed)
+            {
+                throw folder.Failure!;
+            }
         }
     }
 
-    /// <summary>Syncs the log's end and the folder although no record is new: they may hold a truncation of an earlier log.</summary>
+    /// <summary>
+    /// Syncs the log's end and the folder although no record is new: they may hold a truncation of an earlier log.
+    /// </summary>
     public void FlushInheritedChanges()
     {
         folder.GuardWrite(segments.Active.File.Sync);
@@ -73,7 +105,9 @@ internal sealed class LogFlusher(
         Flush(long.MaxValue);
     }
 
-    /// <summary>Counts a truncation, which a running flush then notices, and lowers the recovery point to the offset.</summary>
+    /// <summary>
+    /// Counts a truncation, which a running flush then notices, and lowers the recovery point to the offset.
+    /// </summary>
     public void OnTruncated(long offset)
     {
         lock (_recoveryPointLock)
@@ -86,7 +120,10 @@ internal sealed class LogFlusher(
 
     public void RaiseRecoveryPoint(long offset)
     {
-        lock (_recoveryPointLock) Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, offset));
+        lock (_recoveryPointLock)
+        {
+            Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, offset));
+        }
     }
 
     /// <returns>False when there was nothing to flush.</returns>
@@ -96,9 +133,16 @@ internal sealed class LogFlusher(
         var targetOffset = offsets.End;
         var active = segments.Active;
         var needsFullSync = active != _flushedSegment || truncations != _syncedTruncations || !epochs.IsSynced;
-        if (needsFullSync) return SyncAllFiles(long.MaxValue);
+        if (needsFullSync)
+        {
+            return SyncAllFiles(long.MaxValue);
+        }
 
-        if (targetOffset <= FlushedOffset || !active.TryAcquire()) return false;
+        if (targetOffset <= FlushedOffset || !active.TryAcquire())
+        {
+            return false;
+        }
+
         try
         {
             active.File.Sync();
@@ -122,13 +166,25 @@ internal sealed class LogFlusher(
         var targetOffset = Math.Min(upToOffset, offsets.End);
         var fromOffset = RecoveryPoint;
         // A truncation must be synced too, even though it leaves no records above the recovery point.
-        if (targetOffset <= fromOffset && truncations == _syncedTruncations) return false;
+        if (targetOffset <= fromOffset && truncations == _syncedTruncations)
+        {
+            return false;
+        }
+
         SyncSegments(fromOffset, targetOffset);
         folder.SyncIfNew();
         epochs.Sync();
-        if (active != _flushedSegment || truncations != _syncedTruncations) completeness.WriteSummary();
+        if (active != _flushedSegment || truncations != _syncedTruncations)
+        {
+            completeness.WriteSummary();
+        }
+
         folder.Disk.SyncFolder(folder.FullPath);
-        if (targetOffset >= active.BaseOffset) _flushedSegment = active;
+        if (targetOffset >= active.BaseOffset)
+        {
+            _flushedSegment = active;
+        }
+
         RecordCompletedSync(targetOffset, recoveryPoint: targetOffset, truncations);
         return true;
     }
@@ -140,7 +196,11 @@ internal sealed class LogFlusher(
         lock (_recoveryPointLock)
         {
             // After a concurrent truncation, the synced records may have been replaced.
-            if (truncations != segments.Truncations) return;
+            if (truncations != segments.Truncations)
+            {
+                return;
+            }
+
             Volatile.Write(ref _flushedOffset, Math.Max(_flushedOffset, offset));
             Volatile.Write(ref _recoveryPoint, Math.Max(_recoveryPoint, recoveryPoint));
         }
@@ -149,11 +209,17 @@ internal sealed class LogFlusher(
     private void SyncSegments(long from, long to)
     {
         var allSegments = segments.All;
-        // Start at the segment that holds the offset before the range, because a truncation may have shortened that segment.
-        for (var i = LogSegments.FindFloorIndex(allSegments, from - 1); i < allSegments.Length && allSegments[i].BaseOffset <= to; i++)
+        // Start at the segment that holds the offset before the range, because a truncation may have shortened that
+        // segment.
+        for (var i = LogSegments.FindFloorIndex(allSegments, from - 1); i < allSegments.Length
+            && allSegments[i].BaseOffset <= to; i++)
         {
             var segment = allSegments[i];
-            if (!segment.TryAcquire()) continue;
+            if (!segment.TryAcquire())
+            {
+                continue;
+            }
+
             try
             {
                 segment.Sync();
@@ -169,7 +235,11 @@ internal sealed class LogFlusher(
     private void SyncSnapshot(long offset)
     {
         var path = folder.SnapshotPath(offset);
-        if (!folder.Disk.FileExists(path)) return;
+        if (!folder.Disk.FileExists(path))
+        {
+            return;
+        }
+
         try
         {
             using var file = folder.Disk.Open(path, FileOpenMode.Existing);

@@ -3,8 +3,12 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>A log's folder and settings, and whether the log may still use it: until a disk error, an interruption or its closing.</summary>
-internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, LogSettings settings, LogEnvironment environment)
+/// <summary>
+/// A log's folder and settings, and whether the log may still use it: until a disk error, an interruption or its
+/// closing.
+/// </summary>
+internal sealed class LogFolder(
+    string fullPath, TopicPartition topicPartition, LogSettings settings, LogEnvironment environment)
 {
     private volatile LogSettings _settings = settings;
     private volatile bool _isClosed;
@@ -22,16 +26,25 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
     public bool IsClosed => _isClosed;
     public bool IsUsable => !_isClosed && Failure is null;
 
-    /// <summary>Keeps the log from closing. A closed log must not write, because its folder's name may already belong to another log.</summary>
+    /// <summary>
+    /// Keeps the log from closing. A closed log must not write, because its folder's name may already belong to another
+    /// log.
+    /// </summary>
     public Lock CloseLock { get; } = new();
 
     /// <summary>The folder's name and its topic id may not be durable yet. Set before the log is used.</summary>
     public bool IsNew { get; set; }
 
-    /// <summary>Must be called before anything in the folder counts as durable. The caller then syncs the folder itself.</summary>
+    /// <summary>
+    /// Must be called before anything in the folder counts as durable. The caller then syncs the folder itself.
+    /// </summary>
     public void SyncIfNew()
     {
-        if (!IsNew) return;
+        if (!IsNew)
+        {
+            return;
+        }
+
         PartitionMetadata.Sync(Disk, fullPath);
         Disk.SyncFolder(Path.GetDirectoryName(fullPath)!);
         IsNew = false;
@@ -41,12 +54,19 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
 
     public void MarkClosed()
     {
-        lock (CloseLock) _isClosed = true;
+        lock (CloseLock)
+        {
+            _isClosed = true;
+        }
     }
 
     public void ThrowIfUnusable()
     {
-        if (Failure is { } failure) throw failure;
+        if (Failure is { } failure)
+        {
+            throw failure;
+        }
+
         ObjectDisposedException.ThrowIf(_isClosed, typeof(Log));
     }
 
@@ -64,7 +84,9 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
         }
     }
 
-    /// <summary>Runs an action that changes the files, and passes a disk error through <see cref="FailWrite"/>.</summary>
+    /// <summary>
+    /// Runs an action that changes the files, and passes a disk error through <see cref="FailWrite"/>.
+    /// </summary>
     public void GuardWrite(Action action)
     {
         ThrowIfUnusable();
@@ -78,7 +100,10 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
         }
     }
 
-    /// <summary>Call it before a change of several steps, so that a lasting shortage rejects the change and does not interrupt the log.</summary>
+    /// <summary>
+    /// Call it before a change of several steps, so that a lasting shortage rejects the change and does not interrupt
+    /// the log.
+    /// </summary>
     public void CheckResources(int bytes = 1)
     {
         try
@@ -93,36 +118,72 @@ internal sealed class LogFolder(string fullPath, TopicPartition topicPartition, 
 
     /// <returns>The exception for a write that met a shortage and has changed nothing.</returns>
     public LogIOException RejectWrite(Exception shortage) =>
-        new($"The log of {topicPartition} cannot be written now: {shortage.Message}", shortage) { LeavesLogIntact = true };
+        new($"The log of {topicPartition} cannot be written now: {shortage.Message}", shortage)
+        {
+            LeavesLogIntact = true,
+        };
 
-    /// <returns>The exception to throw. The log is marked as failed, unless it is closed or the error is a shortage.</returns>
+    /// <returns>
+    /// The exception to throw. The log is marked as failed, unless it is closed or the error is a shortage.
+    /// </returns>
     public LogIOException Fail(Exception error)
     {
-        if (error is LogIOException reportedError) return reportedError;
-        // The folder of a closed log may have been deleted or renamed before a late reader opened a file. That is no disk failure.
-        if (_isClosed) return new LogIOException($"The log of {topicPartition} is closed.", error);
-        if (error.IsShortage()) return new LogIOException($"The log of {topicPartition} cannot be used now: {error.Message}", error);
-        var failure = new LogIOException($"The disk under {topicPartition} in '{fullPath}' failed: {error.Message}", error);
+        if (error is LogIOException reportedError)
+        {
+            return reportedError;
+        }
+
+        // The folder of a closed log may have been deleted or renamed before a late reader opened a file. That is no
+        // disk failure.
+        if (_isClosed)
+        {
+            return new LogIOException($"The log of {topicPartition} is closed.", error);
+        }
+
+        if (error.IsShortage())
+        {
+            return new LogIOException($"The log of {topicPartition} cannot be used now: {error.Message}", error);
+        }
+
+        var failure =
+            new LogIOException($"The disk under {topicPartition} in '{fullPath}' failed: {error.Message}", error);
         var earlierFailure = Interlocked.CompareExchange(ref _diskFailure, failure, null);
-        if (earlierFailure is not null) return earlierFailure;
+        if (earlierFailure is not null)
+        {
+            return earlierFailure;
+        }
 
         StorageEvents.Failed(environment.Logger, topicPartition, fullPath, error);
         environment.Errors.DiskFailed(Path.GetDirectoryName(fullPath)!, error);
         return failure;
     }
 
-    /// <summary>A write that fails halfway makes the log unusable even on a healthy disk: the state in memory may be ahead of the files.</summary>
+    /// <summary>
+    /// A write that fails halfway makes the log unusable even on a healthy disk: the state in memory may be ahead of
+    /// the files.
+    /// </summary>
     public LogIOException FailWrite(Exception error)
     {
         var failure = Fail(error);
-        if (!failure.LeavesLogIntact) Interrupt(failure);
+        if (!failure.LeavesLogIntact)
+        {
+            Interrupt(failure);
+        }
+
         return failure;
     }
 
     public void Interrupt(LogIOException cause)
     {
-        if (HasDiskFailed) return;
+        if (HasDiskFailed)
+        {
+            return;
+        }
+
         var isFirst = Interlocked.CompareExchange(ref _interruption, cause, null) is null;
-        if (isFirst) environment.Errors.LogInterrupted(topicPartition);
+        if (isFirst)
+        {
+            environment.Errors.LogInterrupted(topicPartition);
+        }
     }
 }

@@ -21,7 +21,10 @@ internal sealed record LoadedLog(
     /// <inheritdoc cref="Log.HasRebuiltEpochs"/>
     public bool HasRebuiltEpochs { get; init; }
 
-    /// <summary>Recovery has rebuilt a transaction index with other entries than the <see cref="LogSummary"/> has a checksum for.</summary>
+    /// <summary>
+    /// Recovery has rebuilt a transaction index with other entries than the <see cref="LogSummary"/> has a checksum
+    /// for.
+    /// </summary>
     public bool HasStaleSummary { get; init; }
 
     /// <summary><see cref="Log.ExpectedEndOffset"/> if the log ends below it; else 0.</summary>
@@ -29,12 +32,13 @@ internal sealed record LoadedLog(
 }
 
 /// <summary>
-/// Opens a partition's folder: cleans up after an interrupted process, checks what a crash may have damaged, and rebuilds indexes and state.
+/// Opens a partition's folder: cleans up after an interrupted process, checks what a crash may have damaged, and
+/// rebuilds indexes and state.
 /// </summary>
 /// <remarks>
-/// If the log has not changed since a clean shutdown, only the batches after the last index entry are read. Otherwise every batch is checked, from
-/// the segment of the recovery point on. A bad batch above the recovery point is a torn write, and the log ends there. Below it, it is damage: see
-/// <see cref="Log.Damage"/>.
+/// If the log has not changed since a clean shutdown, only the batches after the last index entry are read. Otherwise
+/// every batch is checked, from the segment of the recovery point on. A bad batch above the recovery point is a torn
+/// write, and the log ends there. Below it, it is damage: see <see cref="Log.Damage"/>.
 /// </remarks>
 internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironment environment, LogRecovery recovery)
 {
@@ -54,7 +58,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private bool _hadSnapshots;
     private RecoveryReport _report = new();
 
-    /// <summary>A bad batch below this offset is damage, and no torn write. Without a recovery point, committed records count as durable.</summary>
+    /// <summary>
+    /// A bad batch below this offset is damage, and no torn write. Without a recovery point, committed records count as
+    /// durable.
+    /// </summary>
     private long DurableOffset => recovery switch
     {
         { IsReplica: false } => 0,
@@ -98,7 +105,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         _segments[^1].MakeWritable();
         SyncRebuiltSegments();
         var gapsBelow = _summary?.GapsBelow ?? FindEndOfKafkaCleanerGaps();
-        foreach (var segment in _segments.SkipLast(1)) segment.File.TryClose();
+        foreach (var segment in _segments.SkipLast(1))
+        {
+            segment.File.TryClose();
+        }
 
         var isEndUnconfirmed = !recovery.CleanShutdown || recovery.CheckpointIsLost || hasRebuiltEpochs;
         var mayHaveLostRecords = isEndUnconfirmed || hasLostEnd || _summary is { MayBeIncomplete: true };
@@ -116,7 +126,11 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Closes what a failed <see cref="Load"/> had opened.</summary>
     public void Abandon()
     {
-        foreach (var segment in _segments) segment.Release();
+        foreach (var segment in _segments)
+        {
+            segment.Release();
+        }
+
         _segments.Clear();
     }
 
@@ -124,7 +138,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     {
         _epochs = LeaderEpochs.Open(_disk, folder, out _epochsDamaged);
         _storedEpochs = _epochs.Starts;
-        if (_epochsDamaged) StorageEvents.Unreadable(environment.Logger, Path.Combine(folder, LogFiles.LeaderEpochs));
+        if (_epochsDamaged)
+        {
+            StorageEvents.Unreadable(environment.Logger, Path.Combine(folder, LogFiles.LeaderEpochs));
+        }
 
         _summary = IsOwnReplica ? LogSummary.TryRead(_disk, folder) : null;
         _segmentSummaries = _summary?.Segments.ToDictionary(segment => segment.BaseOffset) ?? [];
@@ -133,7 +150,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private long RecoverLogStartOffset(bool areEpochsIntact)
     {
         var storedStart = GetStoredStartOffset(areEpochsIntact);
-        if (recovery.IsReplica) AddLostFirstSegment(storedStart, areEpochsIntact);
+        if (recovery.IsReplica)
+        {
+            AddLostFirstSegment(storedStart, areEpochsIntact);
+        }
 
         var firstBaseOffset = _segments.Count > 0 ? _segments[0].BaseOffset : 0;
         return Math.Max(storedStart, firstBaseOffset);
@@ -185,7 +205,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
         // A shutdown does not sync an epoch without records. The flush of its first batch must sync it, or a recovery
         // would cut that batch off.
-        if (_epochs.Starts is [.., var latest] && latest.StartOffset == logEndOffset) _epochs.MarkUnsynced();
+        if (_epochs.Starts is [.., var latest] && latest.StartOffset == logEndOffset)
+        {
+            _epochs.MarkUnsynced();
+        }
     }
 
     private void RecoverProducers(long logStartOffset, long logEndOffset)
@@ -193,7 +216,11 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var canContinueReplay = _producersLoaded && _producers.EndOffset <= logEndOffset;
         RebuildProducers(logEndOffset, force: !canContinueReplay);
         _producers.OnLogStart(logStartOffset);
-        if (recovery.KnownEndOffset is null) _producers.Expire(environment.NowMs, settings.ProducerIdExpirationMs);
+        if (recovery.KnownEndOffset is null)
+        {
+            _producers.Expire(environment.NowMs, settings.ProducerIdExpirationMs);
+        }
+
         DeleteSnapshotsAbove(logEndOffset);
     }
 
@@ -211,19 +238,29 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
     }
 
-    // Sync before the first append, because the checkpointed recovery point claims that the rebuilt files are durable. Afterwards the whole log is
-    // durable: the part below the recovery point already was, and the part above it was rebuilt.
+    // Sync before the first append, because the checkpointed recovery point claims that the rebuilt files are durable.
+    // Afterwards the whole log is durable: the part below the recovery point already was, and the part above it was
+    // rebuilt.
     private void SyncRebuiltSegments()
     {
-        if (_rebuiltSegments.Count == 0) return;
+        if (_rebuiltSegments.Count == 0)
+        {
+            return;
+        }
+
         var segments = _rebuiltSegments.Where(_segments.Contains).ToList();
-        // Until the caller's sync, a crash makes the next start check the active segment again. It would trust the files of a sealed one.
+        // Until the caller's sync, a crash makes the next start check the active segment again. It would trust the
+        // files of a sealed one.
         if (DefersSync && segments is [var onlySegment] && onlySegment == _segments[^1])
         {
             onlySegment.WriteRebuiltIndexes();
             return;
         }
-        foreach (var segment in segments) segment.Sync();
+        foreach (var segment in segments)
+        {
+            segment.Sync();
+        }
+
         _epochs.Sync();
         _disk.SyncFolder(folder);
     }
@@ -233,7 +270,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var baseOffsets = new List<long>();
         foreach (var path in files)
         {
-            if (LogFiles.TryParse(path, LogFiles.LogSuffix, out var baseOffset)) baseOffsets.Add(baseOffset);
+            if (LogFiles.TryParse(path, LogFiles.LogSuffix, out var baseOffset))
+            {
+                baseOffsets.Add(baseOffset);
+            }
         }
         baseOffsets.Sort();
         foreach (var baseOffset in baseOffsets)
@@ -245,33 +285,54 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
     }
 
-    /// <summary>Marks the segments that are shorter than the summary says, or whose successor is gone, so that they are checked at once.</summary>
+    /// <summary>
+    /// Marks the segments that are shorter than the summary says, or whose successor is gone, so that they are checked
+    /// at once.
+    /// </summary>
     private void SuspectShortenedSegments()
     {
         var index = 0;
         foreach (var summary in _summary?.Segments ?? [])
         {
-            while (index < _segments.Count - 1 && _segments[index + 1].BaseOffset <= summary.BaseOffset) index++;
-            if (index >= _segments.Count - 1 || summary.BaseOffset < _segments[index].BaseOffset) continue;
+            while (index < _segments.Count - 1 && _segments[index + 1].BaseOffset <= summary.BaseOffset)
+            {
+                index++;
+            }
+
+            if (index >= _segments.Count - 1 || summary.BaseOffset < _segments[index].BaseOffset)
+            {
+                continue;
+            }
+
             var segment = _segments[index];
-            // The cleaner may have merged the two segments since the summary was written. The first one has another size then.
+            // The cleaner may have merged the two segments since the summary was written. The first one has another
+            // size then.
             var isSuccessorMissing = segment.BaseOffset < summary.BaseOffset && FindSummary(segment) is not null;
             var isShortened = segment.BaseOffset == summary.BaseOffset && segment.Size < summary.Size;
             segment.IsSuspect |= isSuccessorMissing || isShortened;
 
             // Transactions that were aborted in the lost segment may have begun before it.
-            if (isSuccessorMissing && summary.TransactionsChecksum != 0) MarkTransactionIndexDamaged(segment);
+            if (isSuccessorMissing && summary.TransactionsChecksum != 0)
+            {
+                MarkTransactionIndexDamaged(segment);
+            }
         }
     }
 
     /// <summary>
-    /// Finds the files that an operator has put back from a copy: they are longer than at the shutdown, or new. The indexes and the list of epochs
-    /// describe the log without their records.
+    /// Finds the files that an operator has put back from a copy: they are longer than at the shutdown, or new. The
+    /// indexes and the list of epochs describe the log without their records.
     /// </summary>
     private bool MarkRestoredSegmentsForRewrite()
     {
-        if (!recovery.CleanShutdown || _segmentSummaries.Count == 0) return false;
-        var restored = _segments.SkipLast(1).Where(segment => segment.Size > _segmentSummaries.GetValueOrDefault(segment.BaseOffset).Size).ToList();
+        if (!recovery.CleanShutdown || _segmentSummaries.Count == 0)
+        {
+            return false;
+        }
+
+        var restored = _segments.SkipLast(1)
+            .Where(segment => segment.Size > _segmentSummaries.GetValueOrDefault(segment.BaseOffset).Size)
+            .ToList();
         restored.ForEach(MarkTransactionIndexDamaged);
         return restored.Count > 0;
     }
@@ -309,17 +370,30 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return _storedEpochs.IsEmpty ? null : _storedEpochs[0].StartOffset;
     }
 
-    /// <summary>Adds an empty, damaged segment if the log began before its first file, so that other replicas can fill it.</summary>
+    /// <summary>
+    /// Adds an empty, damaged segment if the log began before its first file, so that other replicas can fill it.
+    /// </summary>
     private void AddLostFirstSegment(long storedStart, bool areEpochsIntact)
     {
         var formerFirstOffset = FindFormerFirstOffset(areEpochsIntact);
-        if (formerFirstOffset is null || _segments.Count == 0) return;
+        if (formerFirstOffset is null || _segments.Count == 0)
+        {
+            return;
+        }
 
         var start = Math.Max(storedStart, formerFirstOffset.Value);
-        if (start >= _segments[0].BaseOffset) return;
+        if (start >= _segments[0].BaseOffset)
+        {
+            return;
+        }
+
         var segment = new Segment(_disk, folder, start, environment.NowMs)
         {
-            Damage = [new DamagedRange(start, _segments[0].BaseOffset, $"no file before {Path.GetFileName(_segments[0].Path)}")],
+            Damage =
+            [
+                new DamagedRange(
+                    start, _segments[0].BaseOffset, $"no file before {Path.GetFileName(_segments[0].Path)}"),
+            ],
         };
         _segments.Insert(0, segment);
         segment.ResetIndexes();
@@ -327,14 +401,23 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         segment.Seal(trim: false);
     }
 
-    /// <returns>The offset up to which there are gaps between segments that a cleaner may have left; 0 if there is none.</returns>
+    /// <returns>
+    /// The offset up to which there are gaps between segments that a cleaner may have left; 0 if there is none.
+    /// </returns>
     private long FindEndOfKafkaCleanerGaps()
     {
         var isCompacted = settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) || recovery.CleanedOffset > 0;
-        if (!isCompacted || IsOwnReplica) return 0;
+        if (!isCompacted || IsOwnReplica)
+        {
+            return 0;
+        }
+
         for (var i = _segments.Count - 2; i >= 0; i--)
         {
-            if (_segments[i].Damage.IsEmpty && _segments[i].ReadTail() < _segments[i + 1].BaseOffset) return _segments[i + 1].BaseOffset;
+            if (_segments[i].Damage.IsEmpty && _segments[i].ReadTail() < _segments[i + 1].BaseOffset)
+            {
+                return _segments[i + 1].BaseOffset;
+            }
         }
         return 0;
     }
@@ -354,7 +437,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         {
             var segment = _segments[i];
             var isLast = i == _segments.Count - 1;
-            if (i < firstToReplay && !TryOpenTransactionIndex(segment, isLast)) firstToReplay = i;
+            if (i < firstToReplay && !TryOpenTransactionIndex(segment, isLast))
+            {
+                firstToReplay = i;
+            }
 
             var isLastTrusted = i == firstToReplay - 1;
             if (i < firstToReplay && TryOpenWithoutRebuild(segment, isLast, isLastTrusted, out logEndOffset))
@@ -362,7 +448,11 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 continue;
             }
 
-            if (isLast) firstToReplay = Math.Min(firstToReplay, i);
+            if (isLast)
+            {
+                firstToReplay = Math.Min(firstToReplay, i);
+            }
+
             if (i == firstToReplay)
             {
                 var previous = i > 0 ? _segments[i - 1] : null;
@@ -383,7 +473,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             }
 
             // Seal now to free the indexes' memory: a log may have thousands of segments to rebuild.
-            if (!isLast) segment.Seal(trim: false);
+            if (!isLast)
+            {
+                segment.Seal(trim: false);
+            }
         }
         return logEndOffset;
     }
@@ -409,16 +502,26 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return true;
     }
 
-    /// <returns>False if all segments from here on must be replayed: aborted transactions follow from the batches of all producers.</returns>
+    /// <returns>
+    /// False if all segments from here on must be replayed: aborted transactions follow from the batches of all
+    /// producers.
+    /// </returns>
     private bool TryOpenTransactionIndex(Segment segment, bool isLast)
     {
         var expectedChecksum = FindSummary(segment)?.TransactionsChecksum;
         if (segment.Transactions.TryOpen())
         {
-            if (expectedChecksum is null || expectedChecksum == segment.Transactions.Checksum) return true;
+            if (expectedChecksum is null || expectedChecksum == segment.Transactions.Checksum)
+            {
+                return true;
+            }
         }
 
-        if (isLast || !recovery.IsReplica) return false;
+        if (isLast || !recovery.IsReplica)
+        {
+            return false;
+        }
+
         // A repair reads only this segment, and the start does not wait for it.
         MarkTransactionIndexDamaged(segment);
         StorageEvents.Unreadable(environment.Logger, segment.Transactions.File.Path);
@@ -435,9 +538,14 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return null;
     }
 
-    /// <summary>A replay and the cleaner may differ on whether to list an aborted transaction that has no records left. Both are correct.</summary>
+    /// <summary>
+    /// A replay and the cleaner may differ on whether to list an aborted transaction that has no records left. Both are
+    /// correct.
+    /// </summary>
     private bool HasChangedTransactionIndex(Segment segment) =>
-        !segment.IsDamaged && FindSummary(segment) is { } summary && summary.TransactionsChecksum != segment.Transactions.Checksum;
+        !segment.IsDamaged
+        && FindSummary(segment) is { } summary
+        && summary.TransactionsChecksum != segment.Transactions.Checksum;
 
     /// <summary>A wrong timestamp would make retention delete the segment early, and then on all replicas.</summary>
     private bool MatchesSummary(Segment segment)
@@ -452,7 +560,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     /// <summary>A clean shutdown leaves the recovery point at the log's end.</summary>
     private bool DiffersFromRecoveryPoint(long logEndOffset) =>
-        recovery is { IsReplica: true, CheckpointIsLost: false, RecoveryPoint: > 0 } && logEndOffset != recovery.RecoveryPoint;
+        recovery is { IsReplica: true, CheckpointIsLost: false, RecoveryPoint: > 0 }
+        && logEndOffset != recovery.RecoveryPoint;
 
     private bool MayBeCommitted(long offset)
     {
@@ -467,22 +576,29 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return syncsEveryRecord || offset < Math.Max(recovery.HighWatermark, recovery.RecoveryPoint);
     }
 
-    // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may describe records that the crash
-    // lost, or replaced with records that an earlier truncation had removed.
+    // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may
+    // describe records that the crash lost, or replaced with records that an earlier truncation had removed.
     private void StartReplayAt(Segment segment, Segment? previous)
     {
         _epochsChanged |= _epochs.TruncateFromEnd(segment.BaseOffset, write: false);
-        // Neither the list nor a batch's epoch has a checksum. The lower of the two cannot make intact batches look like leftovers.
-        if (_epochs.Latest is { } listedEpoch && previous is not null && previous.TryLocate(segment.BaseOffset - 1, previous.Size, out _, out var lastBatch))
+        // Neither the list nor a batch's epoch has a checksum. The lower of the two cannot make intact batches look
+        // like leftovers.
+        if (_epochs.Latest is { } listedEpoch
+            && previous is not null
+            && previous.TryLocate(segment.BaseOffset - 1, previous.Size, out _, out var lastBatch))
+        {
             _replayedEpoch = Math.Min(listedEpoch, lastBatch.LeaderEpoch);
+        }
+
         DeleteSnapshotsAbove(Math.Max(segment.BaseOffset, DurableOffset));
         RebuildProducers(segment.BaseOffset, force: true);
         _producersLoaded = true;
     }
 
     /// <summary>
-    /// The replay has missed batches, perhaps markers, and would now join transactions that had ended to later ones. The snapshot from before the
-    /// damage has the right state. Without one, the later transaction indexes are not served until a repair has written them again.
+    /// The replay has missed batches, perhaps markers, and would now join transactions that had ended to later ones.
+    /// The snapshot from before the damage has the right state. Without one, the later transaction indexes are not
+    /// served until a repair has written them again.
     /// </summary>
     private void ResumeReplayAt(Segment segment, Segment previous)
     {
@@ -494,7 +610,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             return;
         }
         segment.WasReplayedAcrossDamage = true;
-        if (_producers.Count > 0) MarkTransactionIndexDamaged(segment);
+        if (_producers.Count > 0)
+        {
+            MarkTransactionIndexDamaged(segment);
+        }
     }
 
     private void ReplayBatch(Segment segment, BatchReader reader)
@@ -509,22 +628,38 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
 
         var completedTransaction = _producers.Apply(reader.Header, marker);
-        if (completedTransaction is not { Aborted: true } aborted) return;
+        if (completedTransaction is not { Aborted: true } aborted)
+        {
+            return;
+        }
+
         segment.Transactions.Append(
-            new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableOffset(aborted)));
+            new AbortedTransaction(
+                aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableOffset(aborted)));
     }
 
     private int FindFirstSegmentToReplay()
     {
         var index = _segments.Count - 1;
-        while (index > 0 && _segments[index].BaseOffset > recovery.RecoveryPoint) index--;
-        // Check the previous segment too if one of its files extends past this segment's base offset: a truncation to exactly that offset may not
-        // have reached the disk.
-        if (index > 0 && !EndsBefore(_segments[index - 1], _segments[index].BaseOffset)) index--;
+        while (index > 0 && _segments[index].BaseOffset > recovery.RecoveryPoint)
+        {
+            index--;
+        }
+
+        // Check the previous segment too if one of its files extends past this segment's base offset: a truncation to
+        // exactly that offset may not have reached the disk.
+        if (index > 0 && !EndsBefore(_segments[index - 1], _segments[index].BaseOffset))
+        {
+            index--;
+        }
+
         return Math.Max(index, 0);
     }
 
-    /// <summary>Whether the active segment is durable, and it and its indexes are as an earlier clean shutdown has summarized them.</summary>
+    /// <summary>
+    /// Whether the active segment is durable, and it and its indexes are as an earlier clean shutdown has summarized
+    /// them.
+    /// </summary>
     private bool IsUnchangedSinceClose(Segment active)
     {
         if (active.Size <= 0 || _epochsDamaged || FindSummary(active) is not { } summary)
@@ -547,7 +682,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     // A truncation may have reached the disk only in the list of epochs.
     private bool IsEpochOfLastBatchListed(Segment active) =>
-        active.TryLocate(recovery.RecoveryPoint - 1, active.Size, out _, out var lastBatch) && _epochs.EpochOf(lastBatch.LastOffset) == lastBatch.LeaderEpoch;
+        active.TryLocate(recovery.RecoveryPoint - 1, active.Size, out _, out var lastBatch)
+        && _epochs.EpochOf(lastBatch.LastOffset) == lastBatch.LeaderEpoch;
 
     /// <summary>Opens the segment's indexes, and checks that they and its records all lie below the offset.</summary>
     private static bool EndsBefore(Segment segment, long offset)
@@ -561,11 +697,15 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return timeIndexEndsBefore && segment.Transactions.TryOpen() && segment.Transactions.LastOffset < offset;
     }
 
-    // Adds the closing entry of the time index if the crash lost it. A segment that ends at the recovery point may have been
-    // synced before it was sealed.
+    // Adds the closing entry of the time index if the crash lost it. A segment that ends at the recovery point may have
+    // been synced before it was sealed.
     private void CompleteTimeIndex(Segment segment)
     {
-        if (segment.LargestTimestamp <= segment.Times.Last.Timestamp) return;
+        if (segment.LargestTimestamp <= segment.Times.Last.Timestamp)
+        {
+            return;
+        }
+
         segment.MakeWritable();
         segment.Seal(trim: false);
         _rebuiltSegments.Add(segment);
@@ -574,18 +714,29 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private static bool TryOpenIndexes(Segment segment, bool readTail, out long endOffset)
     {
         endOffset = segment.BaseOffset;
-        if (!segment.Offsets.TryOpen(segment.Size) || !segment.Times.TryOpen()) return false;
+        if (!segment.Offsets.TryOpen(segment.Size) || !segment.Times.TryOpen())
+        {
+            return false;
+        }
+
         if (!readTail)
         {
             segment.ReadLargestTimestamp();
             return true;
         }
-        if (segment.ReadTail() is not { } next) return false;
+        if (segment.ReadTail() is not { } next)
+        {
+            return false;
+        }
+
         endOffset = next;
         return true;
     }
 
-    /// <summary>Builds both indexes from the batches; with <paramref name="replay"/> the transaction index and the producers too.</summary>
+    /// <summary>
+    /// Builds both indexes from the batches; with <paramref name="replay"/> the transaction index and the producers
+    /// too.
+    /// </summary>
     /// <param name="limit">The next segment's base offset; <c>long.MaxValue</c> for the last segment.</param>
     /// <returns>False when the log ends in this segment, which was cut.</returns>
     private bool RebuildSegment(Segment segment, bool replay, long limit, out long endOffset)
@@ -601,7 +752,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
         _rebuiltSegments.Add(segment);
         segment.ResetIndexes(rebuild: true);
-        if (replay) segment.Transactions.File.MakeEmptyAndWritable(rebuild: true);
+        if (replay)
+        {
+            segment.Transactions.File.MakeEmptyAndWritable(rebuild: true);
+        }
 
         // Writes reach the disk in any order, so a segment's tail may be missing although the next segment exists.
         var isLast = limit == long.MaxValue;
@@ -611,7 +765,11 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         {
             FollowingEpoch = isLast ? null : FindEpochOfNextSegment(segment),
         };
-        if (replay) reader.Epoch = _replayedEpoch;
+        if (replay)
+        {
+            reader.Epoch = _replayedEpoch;
+        }
+
         while (true)
         {
             var position = reader.Next;
@@ -621,19 +779,31 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
                 var isLastBatchOfLog = isLast && reader.IsLast;
                 if (isLastBatchOfLog && FindFaultOfLastBatch(reader.Header, endOffset) is { } lastBatchFault)
                 {
-                    if (endOffset < DurableOffset) CopyTailToDamagedFile(segment, position, endOffset);
+                    if (endOffset < DurableOffset)
+                    {
+                        CopyTailToDamagedFile(segment, position, endOffset);
+                    }
+
                     TruncateSegment(segment, position, endOffset, lastBatchFault);
                     return false;
                 }
 
                 segment.IndexBatch(reader.Header, reader.Position, settings.IndexIntervalBytes);
-                if (replay) ReplayBatch(segment, reader);
+                if (replay)
+                {
+                    ReplayBatch(segment, reader);
+                }
+
                 continue;
             }
             if (reader.Fault is not { } fault)
             {
                 // A truncation did not reach the disk, but the segment that was started after it did.
-                if (position < segment.Size) TruncateSegment(segment, position, endOffset, "records that the next segment replaces");
+                if (position < segment.Size)
+                {
+                    TruncateSegment(segment, position, endOffset, "records that the next segment replaces");
+                }
+
                 return true;
             }
 
@@ -663,7 +833,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         }
     }
 
-    /// <returns>Null if the stored list confirms that the segment has a later epoch: the next one is then left over from a truncation.</returns>
+    /// <returns>
+    /// Null if the stored list confirms that the segment has a later epoch: the next one is then left over from a
+    /// truncation.
+    /// </returns>
     private int? FindEpochOfNextSegment(Segment segment)
     {
         var next = _segments[_segments.IndexOf(segment) + 1];
@@ -672,7 +845,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             return IsOwnReplica && !_storedEpochs.IsEmpty ? _storedEpochs[^1].Epoch : null;
         }
 
-        using var reader = new BatchReader(new SegmentBounds(next, next.Size, long.MaxValue, MayEndEarly: true), epochs: null, readBytes: 0);
+        using var reader = new BatchReader(
+            new SegmentBounds(next, next.Size, long.MaxValue, MayEndEarly: true), epochs: null, readBytes: 0);
         if (!reader.TryPeek(out var header))
         {
             return null;
@@ -686,12 +860,21 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>
     private string? FindFaultOfLastBatch(in RecordBatchHeader header, long expectedOffset)
     {
-        if (!recovery.IsReplica || header.NextOffset == recovery.KnownEndOffset) return null;
+        if (!recovery.IsReplica || header.NextOffset == recovery.KnownEndOffset)
+        {
+            return null;
+        }
+
         var isAtRecoveryPoint = header.NextOffset - recovery.RecoveryPoint is 0 or 1;
-        if (header.BaseOffset > expectedOffset && !isAtRecoveryPoint && !settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
+        if (header.BaseOffset > expectedOffset
+            && !isAtRecoveryPoint
+            && !settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
+        {
             return $"a batch with the offset {header.BaseOffset}";
-        // The list of epochs is written before an epoch's first batch, and synced with it. It says nothing of batches before its beginning,
-        // which a crash brings back if the move of the log start was not durable yet.
+        }
+
+        // The list of epochs is written before an epoch's first batch, and synced with it. It says nothing of batches
+        // before its beginning, which a crash brings back if the move of the log start was not durable yet.
         var epoch = header.LeaderEpoch;
         var isCoveredByList = _storedEpochs is [var first, ..] && first.StartOffset < header.NextOffset;
         var mustBeListed = epoch > _epochs.Latest && !recovery.IsForeign && isCoveredByList;
@@ -708,8 +891,13 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         segment.Damage = segment.Damage.Add(damage);
         segment.WasReplayedAcrossDamage |= replay;
         // The damaged range may hold the marker that aborted an open transaction.
-        if (replay && _producers.Producers.Values.Any(producer => producer.InTransaction)) MarkTransactionIndexDamaged(segment);
-        foreach (var start in _storedEpochs.Where(start => start.StartOffset >= damage.From && start.StartOffset < damage.To))
+        if (replay && _producers.Producers.Values.Any(producer => producer.InTransaction))
+        {
+            MarkTransactionIndexDamaged(segment);
+        }
+
+        foreach (var start in _storedEpochs.Where(
+            start => start.StartOffset >= damage.From && start.StartOffset < damage.To))
         {
             _epochsChanged |= _epochs.Assign(start.Epoch, start.StartOffset, write: false);
         }
@@ -722,7 +910,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         _expectedEndOffset = recovery.HighWatermark;
     }
 
-    // Only Kafka's cleaner leaves gaps between segments. Milena's keeps the last batch of each segment, and followers roll at their log end offset.
+    // Only Kafka's cleaner leaves gaps between segments. Milena's keeps the last batch of each segment, and followers
+    // roll at their log end offset.
     private bool MayBeCompactedByKafka(long segmentEnd)
     {
         if (IsOwnReplica)
@@ -754,10 +943,15 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     private void DeleteSegmentsAfter(int index, bool keepsFiles = false)
     {
-        // Delete the last segment first: after a crash, the next recovery then finds the same damage, and never a log with a hole.
+        // Delete the last segment first: after a crash, the next recovery then finds the same damage, and never a log
+        // with a hole.
         foreach (var segment in Enumerable.Reverse(_segments[(index + 1)..]))
         {
-            _report = _report with { BytesCut = _report.BytesCut + segment.Size, SegmentsDeleted = _report.SegmentsDeleted + 1 };
+            _report = _report with
+            {
+                BytesCut = _report.BytesCut + segment.Size,
+                SegmentsDeleted = _report.SegmentsDeleted + 1,
+            };
             if (keepsFiles && segment.Size > 0)
             {
                 DamagedFiles.Keep(_disk, segment);
@@ -786,14 +980,22 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     private void RebuildProducers(long offset, bool force) =>
-        new ProducerRebuild(environment, folder, _segments, _producers) { MayHaveSnapshots = _hadSnapshots }.Run(offset, force);
+        new ProducerRebuild(environment, folder, _segments, _producers) { MayHaveSnapshots = _hadSnapshots }
+            .Run(offset, force);
 
     private void DeleteSnapshotsAbove(long offset)
     {
-        if (!_hadSnapshots) return;
+        if (!_hadSnapshots)
+        {
+            return;
+        }
+
         foreach (var path in _disk.Files(folder))
         {
-            if (LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var snapshotOffset) && snapshotOffset > offset) _disk.DeleteFile(path);
+            if (LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var snapshotOffset) && snapshotOffset > offset)
+            {
+                _disk.DeleteFile(path);
+            }
         }
     }
 }

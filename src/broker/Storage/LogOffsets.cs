@@ -1,6 +1,8 @@
 namespace Milena.Storage;
 
-/// <summary>The offsets that a log's writer publishes to readers on other threads. <see cref="Log"/> describes each.</summary>
+/// <summary>
+/// The offsets that a log's writer publishes to readers on other threads. <see cref="Log"/> describes each.
+/// </summary>
 internal sealed class LogOffsets(long start, long highWatermark, long end)
 {
     private const long None = -1;
@@ -11,12 +13,16 @@ internal sealed class LogOffsets(long start, long highWatermark, long end)
     private long _end = end;
 
     public long Start { get => Volatile.Read(ref _start); set => Volatile.Write(ref _start, value); }
-    public long HighWatermark { get => Volatile.Read(ref _highWatermark); set => Volatile.Write(ref _highWatermark, value); }
+    public long HighWatermark
+    {
+        get => Volatile.Read(ref _highWatermark); set =>
+        Volatile.Write(ref _highWatermark, value);
+    }
     public long End { get => Volatile.Read(ref _end); set => Volatile.Write(ref _end, value); }
 
     /// <remarks>
-    /// Retention may have deleted the start of an open transaction. The offset is then raised to the log start offset, so that consumers
-    /// never get a deleted offset.
+    /// Retention may have deleted the start of an open transaction. The offset is then raised to the log start offset,
+    /// so that consumers never get a deleted offset.
     /// </remarks>
     public long? FirstUnstable
     {

@@ -5,39 +5,65 @@ namespace Milena.Storage;
 
 /// <summary>Reads the batches and aborted transactions of a log by their offsets. Lock-free and thread-safe.</summary>
 internal sealed class LogReader(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, DamageDetector damage, PageCacheEvictor evictor)
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    LeaderEpochs epochs,
+    DamageDetector damage,
+    PageCacheEvictor evictor)
 {
     private const int MaxBufferBytes = 1 << 18;
 
     /// <summary>A slice keeps a buffer up to this size, so that the checked bytes are not read again.</summary>
     private const int MaxRetainedBufferBytes = 1 << 16;
 
-    /// <summary>The read-ahead of a read that ends after a number of records, mostly far below its limit of bytes.</summary>
+    /// <summary>
+    /// The read-ahead of a read that ends after a number of records, mostly far below its limit of bytes.
+    /// </summary>
     private const int RecordLimitedBufferBytes = 1 << 15;
 
     /// <inheritdoc cref="Log.Read"/>
-    public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
+    public LogSlice? Read(
+        long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
         Read(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch), out info);
 
     /// <inheritdoc cref="Log.ReadWholeBatches"/>
     public LogSlice? ReadWholeBatches(
-        long offset, long maxOffsetExclusive, int maxBytes, long? maxRecords, bool atLeastOneBatch, out LogReadInfo info) =>
-        Read(new ReadRange(offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, MayCutLastBatch: false, maxRecords), out info);
+        long offset,
+        long maxOffsetExclusive,
+        int maxBytes,
+        long? maxRecords,
+        bool atLeastOneBatch,
+        out LogReadInfo info) =>
+        Read(new ReadRange(
+            offset, maxOffsetExclusive, maxBytes, atLeastOneBatch, MayCutLastBatch: false, maxRecords), out info);
 
     /// <inheritdoc cref="Log.Measure"/>
     public LogExtent? Measure(long offset, long maxOffsetExclusive, LogExtent? previous)
     {
-        if (folder.IsClosed || folder.Failure is not null || offset < offsets.Start) return null;
+        if (folder.IsClosed || folder.Failure is not null || offset < offsets.Start)
+        {
+            return null;
+        }
+
         var allSegments = segments.All;
         var bounds = segments.BoundsOf(allSegments, LogSegments.FindFloorIndex(allSegments, offset));
-        if (maxOffsetExclusive > bounds.EndOffset || bounds.Segment.IsDamagedAt(offset) || !bounds.Segment.TryAcquire()) return null;
+        if (maxOffsetExclusive > bounds.EndOffset || bounds.Segment.IsDamagedAt(offset) || !bounds.Segment.TryAcquire())
+        {
+            return null;
+        }
+
         try
         {
             return LogExtent.Measure(bounds, offset, maxOffsetExclusive, previous);
         }
         catch (Exception error) when (error.IsDiskError())
         {
-            if (folder.IsClosed) return null;
+            if (folder.IsClosed)
+            {
+                return null;
+            }
+
             throw folder.Fail(error);
         }
         finally
@@ -52,7 +78,11 @@ internal sealed class LogReader(
         LogSlice? slice = null;
         if (!folder.IsClosed)
         {
-            if (folder.Failure is { } failure) throw failure;
+            if (folder.Failure is { } failure)
+            {
+                throw failure;
+            }
+
             evictor.OnRead();
             try
             {
@@ -61,10 +91,14 @@ internal sealed class LogReader(
             catch (Exception error) when (error.IsDiskError())
             {
                 // If the log was closed meanwhile, the error is no disk failure: a closed log does not open its files.
-                if (!folder.IsClosed) throw folder.Fail(error);
+                if (!folder.IsClosed)
+                {
+                    throw folder.Fail(error);
+                }
             }
         }
-        // A log that was closed during the read has no readable segments. Report an error, so that this is not mistaken for the log's end.
+        // A log that was closed during the read has no readable segments. Report an error, so that this is not mistaken
+        // for the log's end.
         if (slice is null && folder.IsClosed)
         {
             info = CreateEmptyReadInfo(ErrorCode.NotLeaderOrFollower, range.Offset, offsets.Start, offsets.End);
@@ -80,12 +114,19 @@ internal sealed class LogReader(
 
     public long BytesBetween(long offset, long maxOffsetExclusive, long limit)
     {
-        if (offset < offsets.Start || offset >= maxOffsetExclusive) return 0;
+        if (offset < offsets.Start || offset >= maxOffsetExclusive)
+        {
+            return 0;
+        }
+
         var allSegments = segments.All;
         long bytes = 0;
         for (var i = LogSegments.FindFloorIndex(allSegments, offset); i < allSegments.Length && bytes < limit; i++)
         {
-            if (allSegments[i].BaseOffset >= maxOffsetExclusive) break;
+            if (allSegments[i].BaseOffset >= maxOffsetExclusive)
+            {
+                break;
+            }
 
             var bounds = segments.BoundsOf(allSegments, i);
             bytes += Math.Max(0, FindPosition(bounds, maxOffsetExclusive) - FindPosition(bounds, offset));
@@ -95,8 +136,16 @@ internal sealed class LogReader(
 
     private int FindPosition(in SegmentBounds bounds, long offset)
     {
-        if (offset >= bounds.EndOffset) return bounds.Size;
-        if (offset <= bounds.Segment.BaseOffset || !bounds.Segment.TryAcquire()) return 0;
+        if (offset >= bounds.EndOffset)
+        {
+            return bounds.Size;
+        }
+
+        if (offset <= bounds.Segment.BaseOffset || !bounds.Segment.TryAcquire())
+        {
+            return 0;
+        }
+
         try
         {
             bounds.Segment.TryLocate(offset, bounds.Size, out var position, out _);
@@ -119,18 +168,23 @@ internal sealed class LogReader(
         for (var i = LogSegments.FindFloorIndex(allSegments, fromOffset); i < allSegments.Length; i++)
         {
             var mayHaveMore = CollectAbortedTransactions(allSegments[i], fromOffset, toExclusive, found);
-            if (!mayHaveMore) break;
+            if (!mayHaveMore)
+            {
+                break;
+            }
         }
         return found.ToImmutable();
     }
 
-    private bool CollectAbortedTransactions(Segment segment, long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
+    private bool CollectAbortedTransactions(
+        Segment segment, long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
     {
         // Fail instead of skipping the segment: omitting an aborted transaction would show its records to the consumer.
         if (!segment.TryAcquire())
         {
             throw new LogIOException(
-                $"The records of {folder.TopicPartition} from {segment.BaseOffset} on are deleted.", new ObjectDisposedException(segment.Path));
+                $"The records of {folder.TopicPartition} from {segment.BaseOffset} on are deleted.",
+                new ObjectDisposedException(segment.Path));
         }
         try
         {
@@ -138,7 +192,11 @@ internal sealed class LogReader(
         }
         catch (InvalidDataException error)
         {
-            if (!segment.IsDamaged) damage.MarkSuspect(segment);
+            if (!segment.IsDamaged)
+            {
+                damage.MarkSuspect(segment);
+            }
+
             throw new LogIOException(error.Message, error);
         }
         catch (Exception error) when (error.IsDiskError())
@@ -166,15 +224,27 @@ internal sealed class LogReader(
             var error = inRange ? ErrorCode.None : ErrorCode.OffsetOutOfRange;
             info = CreateEmptyReadInfo(error, offset, startOffset, active.EndOffset);
             var maxOffset = Math.Min(range.MaxOffset, active.EndOffset);
-            if (!inRange || offset >= maxOffset) return null;
+            if (!inRange || offset >= maxOffset)
+            {
+                return null;
+            }
+
             for (var i = LogSegments.FindFloorIndex(allSegments, offset); ; i++)
             {
-                if (i == allSegments.Length || allSegments[i].BaseOffset >= maxOffset) return null;
+                if (i == allSegments.Length || allSegments[i].BaseOffset >= maxOffset)
+                {
+                    return null;
+                }
+
                 var bounds = i < allSegments.Length - 1 ? segments.BoundsOf(allSegments, i) : active;
                 if (!bounds.Segment.TryAcquire())
                 {
                     // Retention or the cleaner has just removed the segment, or the log is closed.
-                    if (ReferenceEquals(allSegments, segments.All)) return null;
+                    if (ReferenceEquals(allSegments, segments.All))
+                    {
+                        return null;
+                    }
+
                     break;
                 }
                 LogSlice? slice = null;
@@ -184,11 +254,21 @@ internal sealed class LogReader(
                 }
                 finally
                 {
-                    if (slice is null) segments.Release(bounds.Segment);
+                    if (slice is null)
+                    {
+                        segments.Release(bounds.Segment);
+                    }
                 }
                 // After a concurrent truncation, other records may have replaced those that were looked for.
-                if (info.Error != ErrorCode.None && segments.WasTruncatedSince(truncations)) break;
-                if (info.Error != ErrorCode.None || info.FirstBatchBytes > 0) return slice;
+                if (info.Error != ErrorCode.None && segments.WasTruncatedSince(truncations))
+                {
+                    break;
+                }
+
+                if (info.Error != ErrorCode.None || info.FirstBatchBytes > 0)
+                {
+                    return slice;
+                }
             }
         }
     }
@@ -204,14 +284,18 @@ internal sealed class LogReader(
             return null;
         }
         var maxBufferBytes = range.MaxRecords is null ? MaxBufferBytes : RecordLimitedBufferBytes;
-        using var reader = new BatchReader(bounds, epochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, maxBufferBytes));
+        using var reader =
+            new BatchReader(bounds, epochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, maxBufferBytes));
         var positions = segment.ReadPositions;
         var isResumed = positions.Find(offset) is { } position
             && reader.TryResume(offset, position, range.AtLeastOneBatch);
         if (!isResumed)
         {
             var isIndexValid = reader.Seek(offset);
-            if (!isIndexValid && !segment.IsDamaged) damage.MarkSuspect(segment);
+            if (!isIndexValid && !segment.IsDamaged)
+            {
+                damage.MarkSuspect(segment);
+            }
         }
 
         // Do not read a batch that will not be returned.
@@ -236,10 +320,22 @@ internal sealed class LogReader(
         }
 
         var start = reader.Position;
-        if (reader.Header.BaseOffset >= range.MaxOffset) return null;
-        info = info with { Start = new(reader.Header.BaseOffset, segment.BaseOffset, start), FirstBatchBytes = reader.Header.SizeInBytes };
+        if (reader.Header.BaseOffset >= range.MaxOffset)
+        {
+            return null;
+        }
+
+        info = info with
+        {
+            Start = new(reader.Header.BaseOffset, segment.BaseOffset, start),
+            FirstBatchBytes = reader.Header.SizeInBytes,
+        };
         // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
-        if (!range.AtLeastOneBatch && info.FirstBatchBytes > range.MaxBytes) return null;
+        if (!range.AtLeastOneBatch && info.FirstBatchBytes > range.MaxBytes)
+        {
+            return null;
+        }
+
         var length = VerifyAndMeasureSlice(reader, bounds, range, ref info);
         positions.Add(reader.NextOffset, reader.Next);
 
@@ -266,22 +362,44 @@ internal sealed class LogReader(
 
     /// <summary>Checks the batches after the reader's current one, up to the first limit or damaged batch.</summary>
     /// <returns>Bytes from the start of the current batch.</returns>
-    private int VerifyAndMeasureSlice(BatchReader reader, in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
+    private int VerifyAndMeasureSlice(
+        BatchReader reader, in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
     {
         var start = reader.Position;
         var recordsLeft = range.MaxRecords ?? long.MaxValue;
         while (reader.NextOffset < range.MaxOffset)
         {
             // The first batch may begin before the offset.
-            if (!reader.Header.IsControl) recordsLeft -= Math.Min(reader.Header.RecordCount, reader.NextOffset - range.Offset);
-            if (recordsLeft <= 0) break;
-            if (reader.TryPeek(out var next) && next.BaseOffset >= range.MaxOffset && next.BaseOffset < bounds.EndOffset) break;
+            if (!reader.Header.IsControl)
+            {
+                recordsLeft -= Math.Min(reader.Header.RecordCount, reader.NextOffset - range.Offset);
+            }
+
+            if (recordsLeft <= 0)
+            {
+                break;
+            }
+
+            if (reader.TryPeek(out var next)
+                && next.BaseOffset >= range.MaxOffset
+                && next.BaseOffset < bounds.EndOffset)
+            {
+                break;
+            }
+
             if (reader.TryPeek(out next) && (long)reader.Next - start + next.SizeInBytes > range.MaxBytes)
             {
-                if (!range.MayCutLastBatch) break;
+                if (!range.MayCutLastBatch)
+                {
+                    break;
+                }
+
                 return Math.Max(range.MaxBytes, reader.Next - start);
             }
-            if (!reader.MoveNext()) break;
+            if (!reader.MoveNext())
+            {
+                break;
+            }
         }
         if (reader.Fault is not null)
         {
@@ -293,5 +411,10 @@ internal sealed class LogReader(
 
     /// <param name="MaxOffset">Exclusive.</param>
     private readonly record struct ReadRange(
-        long Offset, long MaxOffset, int MaxBytes, bool AtLeastOneBatch, bool MayCutLastBatch = true, long? MaxRecords = null);
+        long Offset,
+        long MaxOffset,
+        int MaxBytes,
+        bool AtLeastOneBatch,
+        bool MayCutLastBatch = true,
+        long? MaxRecords = null);
 }

@@ -20,7 +20,8 @@ public readonly record struct LogPosition(long Offset, long SegmentBaseOffset, i
 /// <summary>What a read found besides the bytes.</summary>
 /// <param name="Start">Where the slice begins; the fetch offset itself when there are no bytes.</param>
 /// <param name="FirstBatchBytes">Bytes of the first batch, also if it did not fit; 0 if there is none.</param>
-public readonly record struct LogReadInfo(ErrorCode Error, LogPosition Start, int FirstBatchBytes, long LogStartOffset, long LogEndOffset)
+public readonly record struct LogReadInfo(
+    ErrorCode Error, LogPosition Start, int FirstBatchBytes, long LogStartOffset, long LogEndOffset)
 {
     /// <summary>The slice is shorter than the limits allow, because the next batch is damaged.</summary>
     public bool EndsAtDamage { get; init; }
@@ -34,29 +35,40 @@ public readonly record struct TimestampOffset(long TimestampMs, long Offset, int
     public bool IsFound => Offset >= 0;
 }
 
-/// <summary>The state in which the previous process left a partition, according to the directory's checkpoints and clean-shutdown marker.</summary>
+/// <summary>
+/// The state in which the previous process left a partition, according to the directory's checkpoints and
+/// clean-shutdown marker.
+/// </summary>
 /// <param name="CleanShutdown">The last process closed every log: nothing has to be checked.</param>
 /// <param name="RecoveryPoint">Everything below was made durable.</param>
 /// <param name="LogStartOffset">What DeleteRecords and retention had reached; 0 when nothing is known.</param>
 /// <param name="CleanedOffset">What compaction had reached; 0 when nothing is known.</param>
-/// <param name="CheckpointIsLost">The file of the recovery points is missing or damaged: any part of the log may have been durable.</param>
+/// <param name="CheckpointIsLost">
+/// The file of the recovery points is missing or damaged: any part of the log may have been durable.
+/// </param>
 public readonly record struct LogRecovery(
     bool CleanShutdown, long RecoveryPoint = 0, long LogStartOffset = 0, long HighWatermark = 0, long CleanedOffset = 0,
     bool CheckpointIsLost = false)
 {
     /// <summary>
-    /// True for a partition's replica, which other replicas can repair: damage in durable records stays as a range that cannot be read. Any other log
-    /// ends at the first bad batch that recovery meets.
+    /// True for a partition's replica, which other replicas can repair: damage in durable records stays as a range that
+    /// cannot be read. Any other log ends at the first bad batch that recovery meets.
     /// </summary>
     public bool IsReplica { get; init; }
 
-    /// <summary>The checkpoints have no checksum, so Kafka or an earlier version wrote the folder last, and its summary is out of date.</summary>
+    /// <summary>
+    /// The checkpoints have no checksum, so Kafka or an earlier version wrote the folder last, and its summary is out
+    /// of date.
+    /// </summary>
     public bool IsForeign { get; init; }
 
     /// <summary>The file of the log start offsets is damaged.</summary>
     public bool LogStartIsLost { get; init; }
 
-    /// <summary>The caller syncs the whole volume before the log is used or checkpointed, so an intact log needs no syncs of its own.</summary>
+    /// <summary>
+    /// The caller syncs the whole volume before the log is used or checkpointed, so an intact log needs no syncs of its
+    /// own.
+    /// </summary>
     public bool CallerSyncs { get; init; }
 
     /// <summary>Where the log ended when this same process closed it; null after a restart.</summary>

@@ -5,14 +5,28 @@ namespace Milena.Storage;
 /// <summary>Removes the oldest records of a log, by its retention settings or on request.</summary>
 /// <param name="isReplica"><inheritdoc cref="LogRecovery.IsReplica"/></param>
 internal sealed class LogRetention(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LogProducers producers, LogFlusher flusher,
-    LogAppender appender, bool isReplica)
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    LeaderEpochs epochs,
+    LogProducers producers,
+    LogFlusher flusher,
+    LogAppender appender,
+    bool isReplica)
 {
     public ErrorCode AdvanceStart(long offset)
     {
         folder.ThrowIfUnusable();
-        if (offset > offsets.End) return ErrorCode.OffsetOutOfRange;
-        if (offset > offsets.Start) segments.Change(() => MoveLogStartTo(offset));
+        if (offset > offsets.End)
+        {
+            return ErrorCode.OffsetOutOfRange;
+        }
+
+        if (offset > offsets.Start)
+        {
+            segments.Change(() => MoveLogStartTo(offset));
+        }
+
         return ErrorCode.None;
     }
 
@@ -24,12 +38,25 @@ internal sealed class LogRetention(
         {
             var now = folder.Environment.NowMs;
             segments.DeleteFilesDue();
-            // Roll an expired active segment: only sealed segments are copied to tiered storage, and an idle topic would never seal it.
-            if (folder.Settings.RemoteStorageEnable && segments.Active.Size > 0 && IsTooOld(segments.Active, now)) appender.RollAt(offsets.End);
+            // Roll an expired active segment: only sealed segments are copied to tiered storage, and an idle topic
+            // would never seal it.
+            if (folder.Settings.RemoteStorageEnable && segments.Active.Size > 0 && IsTooOld(segments.Active, now))
+            {
+                appender.RollAt(offsets.End);
+            }
+
             count = CountExpiredSegments(now, highWatermark);
-            if (count == 0) return;
+            if (count == 0)
+            {
+                return;
+            }
+
             // If the active segment has expired too, roll first, so that appends continue in an empty segment.
-            if (count == segments.All.Length) appender.RollAt(offsets.End);
+            if (count == segments.All.Length)
+            {
+                appender.RollAt(offsets.End);
+            }
+
             MoveLogStartTo(Math.Max(offsets.Start, segments.All[count].BaseOffset));
         });
         return count;
@@ -47,7 +74,10 @@ internal sealed class LogRetention(
             var isActive = count == allSegments.Length - 1;
             var endOffset = isActive ? offsets.End : allSegments[count + 1].BaseOffset;
             var isEmptyActive = isActive && segment.Size == 0;
-            if (endOffset > highWatermark || isEmptyActive) break;
+            if (endOffset > highWatermark || isEmptyActive)
+            {
+                break;
+            }
 
             var isTooOld = hasDeletePolicy && IsTooOld(segment, now);
             if (isTooOld && !isActive && segment.IsDamaged)
@@ -58,7 +88,11 @@ internal sealed class LogRetention(
 
             var isExcess = hasDeletePolicy && retentionBytes >= 0 && excessBytes >= segment.Size;
             var isBelowStart = endOffset <= offsets.Start;
-            if (!isTooOld && !isExcess && !isBelowStart) break;
+            if (!isTooOld && !isExcess && !isBelowStart)
+            {
+                break;
+            }
+
             excessBytes -= segment.Size;
             count++;
         }
@@ -76,7 +110,10 @@ internal sealed class LogRetention(
         folder.CheckResources();
         offsets.Start = offset;
         var removedSegments = segments.All[..LogSegments.FindFloorIndex(segments.All, offset)];
-        if (removedSegments.Length > 0) segments.All = segments.All[removedSegments.Length..];
+        if (removedSegments.Length > 0)
+        {
+            segments.All = segments.All[removedSegments.Length..];
+        }
 
         // Truncate the epochs before the files go: to recovery, an epoch before the first segment means a lost file.
         epochs.TruncateFromStart(offset);
@@ -86,7 +123,11 @@ internal sealed class LogRetention(
             folder.Disk.DeleteFile(folder.SnapshotPath(segment.BaseOffset));
         }
         var firstBaseOffset = segments.All[0].BaseOffset;
-        if (removedSegments.Length > 0 && isReplica) DamagedFiles.DeleteBelow(folder.Disk, folder.FullPath, firstBaseOffset);
+        if (removedSegments.Length > 0 && isReplica)
+        {
+            DamagedFiles.DeleteBelow(folder.Disk, folder.FullPath, firstBaseOffset);
+        }
+
         producers.States.OnLogStart(offset);
         producers.PublishFirstUnstableOffset();
 

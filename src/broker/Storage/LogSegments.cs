@@ -3,8 +3,12 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>The segments of a log in the order of their offsets, and the removed ones that wait for <c>file.delete.delay.ms</c>.</summary>
-/// <remarks>Readers take <see cref="All"/> without a lock. Every change replaces that array, and needs <see cref="Lock"/>.</remarks>
+/// <summary>
+/// The segments of a log in the order of their offsets, and the removed ones that wait for <c>file.delete.delay.ms</c>.
+/// </summary>
+/// <remarks>
+/// Readers take <see cref="All"/> without a lock. Every change replaces that array, and needs <see cref="Lock"/>.
+/// </remarks>
 /// <param name="gapsBelow"><inheritdoc cref="LogSummary.GapsBelow"/></param>
 internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[] loaded, long gapsBelow)
 {
@@ -17,16 +21,23 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 
     public LogFolder Folder => folder;
 
-    /// <summary>Held while segments are replaced, truncated or deleted. Never held during a sync, because a roll waits for this lock.</summary>
+    /// <summary>
+    /// Held while segments are replaced, truncated or deleted. Never held during a sync, because a roll waits for this
+    /// lock.
+    /// </summary>
     public Lock Lock { get; } = new();
 
     public Segment[] All { get => _segments; set => _segments = value; }
     public Segment Active => _segments[^1];
     public long GapsBelow => gapsBelow;
     public bool NeedsRepair => Array.Exists(_segments, segment => segment.IsSuspect || segment.IsDamaged);
-    public IEnumerable<DamagedRange> Damage => _segments.SelectMany(segment => segment.Damage).Where(range => range.To > offsets.Start);
+    public IEnumerable<DamagedRange> Damage =>
+        _segments.SelectMany(segment => segment.Damage).Where(range => range.To > offsets.Start);
 
-    /// <summary>The number of truncations since the log was opened. What was read under an earlier number may have been replaced.</summary>
+    /// <summary>
+    /// The number of truncations since the log was opened. What was read under an earlier number may have been
+    /// replaced.
+    /// </summary>
     public int Truncations => Volatile.Read(ref _truncations);
 
     public long SizeInBytes
@@ -34,7 +45,11 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         get
         {
             long size = 0;
-            foreach (var segment in _segments) size += segment.Size;
+            foreach (var segment in _segments)
+            {
+                size += segment.Size;
+            }
+
             return size;
         }
     }
@@ -46,8 +61,14 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         while (low <= high)
         {
             var middle = (low + high) >>> 1;
-            if (segments[middle].BaseOffset <= offset) low = middle + 1;
-            else high = middle - 1;
+            if (segments[middle].BaseOffset <= offset)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle - 1;
+            }
         }
         return Math.Max(high, 0);
     }
@@ -56,13 +77,17 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     {
         foreach (var segment in _segments)
         {
-            if (segment.BaseOffset > offset) return segment.BaseOffset;
+            if (segment.BaseOffset > offset)
+            {
+                return segment.BaseOffset;
+            }
         }
         return null;
     }
 
     /// <summary>The sealed segments that begin below an offset.</summary>
-    public Segment[] SealedBelow(long offset) => [.. _segments.SkipLast(1).TakeWhile(segment => segment.BaseOffset < offset)];
+    public Segment[] SealedBelow(long offset) =>
+        [.. _segments.SkipLast(1).TakeWhile(segment => segment.BaseOffset < offset)];
 
     /// <summary>Null if the segment is no longer a part of the log.</summary>
     public SegmentBounds? GetBounds(Segment segment)
@@ -90,8 +115,8 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 
     /// <summary>Shows readers what was written to the active segment.</summary>
     /// <remarks>
-    /// The end offset is published before the size. A reader reads them in the opposite order, and so knows that every byte within the size it saw
-    /// lies below the end offset it saw.
+    /// The end offset is published before the size. A reader reads them in the opposite order, and so knows that every
+    /// byte within the size it saw lies below the end offset it saw.
     /// </remarks>
     public void Publish(long logEndOffset, int size)
     {
@@ -101,16 +126,26 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 
     public void CountTruncation() => Interlocked.Increment(ref _truncations);
 
-    /// <summary>Whether the truncation count differs from the given one. Waits for a truncation in progress to end.</summary>
+    /// <summary>
+    /// Whether the truncation count differs from the given one. Waits for a truncation in progress to end.
+    /// </summary>
     public bool WasTruncatedSince(int truncations)
     {
-        lock (Lock) return truncations != _truncations;
+        lock (Lock)
+        {
+            return truncations != _truncations;
+        }
     }
 
-    /// <summary>Runs an action that changes the list or a segment's content, under the lock that excludes the cleaner.</summary>
+    /// <summary>
+    /// Runs an action that changes the list or a segment's content, under the lock that excludes the cleaner.
+    /// </summary>
     public void Change(Action action) => folder.GuardWrite(() =>
     {
-        lock (Lock) action();
+        lock (Lock)
+        {
+            action();
+        }
     });
 
     /// <summary>Creates the files of an empty segment. The caller adds it to the list.</summary>
@@ -121,7 +156,11 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         segment.ResetIndexes();
         segment.Transactions.File.MakeEmptyAndWritable();
         segment.File.SetLength(0);
-        if (folder.Settings.Preallocate) segment.Preallocate(folder.Settings.SegmentBytes);
+        if (folder.Settings.Preallocate)
+        {
+            segment.Preallocate(folder.Settings.SegmentBytes);
+        }
+
         return segment;
     }
 
@@ -129,14 +168,16 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     public bool HasSealed(ReadOnlySpan<Segment> run)
     {
         var index = Array.IndexOf(_segments, run[0]);
-        return index >= 0 && index + run.Length < _segments.Length && run.SequenceEqual(_segments.AsSpan(index, run.Length));
+        return index >= 0
+            && index + run.Length < _segments.Length
+            && run.SequenceEqual(_segments.AsSpan(index, run.Length));
     }
 
     /// <summary>Replaces consecutive sealed segments with synced ones that were made from them.</summary>
     /// <remarks>
-    /// A crash leaves either the old segments or the new ones: the new files are named <c>.swap</c> while the old ones are removed, and opening the
-    /// log completes the swap. This relies on file systems persisting renames in order. The old files stay readable for
-    /// <c>file.delete.delay.ms</c>, and as long as a reader holds them.
+    /// A crash leaves either the old segments or the new ones: the new files are named <c>.swap</c> while the old ones
+    /// are removed, and opening the log completes the swap. This relies on file systems persisting renames in order.
+    /// The old files stay readable for <c>file.delete.delay.ms</c>, and as long as a reader holds them.
     /// </remarks>
     public void Swap(ReadOnlySpan<Segment> old, Segment[] replacements)
     {
@@ -145,9 +186,17 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         {
             // Rename the last replacement first. A .swap file at an old base offset makes recovery delete the old
             // segment, so the later replacements with the rest of its records must exist by then.
-            foreach (var segment in Enumerable.Reverse(replacements)) segment.File.Rename(segment.GetFilePath(LogFiles.LogSuffix) + LogFiles.SwapSuffix);
+            foreach (var segment in Enumerable.Reverse(replacements))
+            {
+                segment.File.Rename(segment.GetFilePath(LogFiles.LogSuffix) + LogFiles.SwapSuffix);
+            }
+
             _segments = [.. _segments[..index], .. replacements, .. _segments[(index + old.Length)..]];
-            foreach (var segment in old) MarkForDeletion(segment);
+            foreach (var segment in old)
+            {
+                MarkForDeletion(segment);
+            }
+
             foreach (var segment in replacements)
             {
                 segment.RenameIndexes(mark: "");
@@ -168,7 +217,9 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         }
     }
 
-    /// <summary>Marks a segment for deletion after <c>file.delete.delay.ms</c>. The caller takes it out of the list.</summary>
+    /// <summary>
+    /// Marks a segment for deletion after <c>file.delete.delay.ms</c>. The caller takes it out of the list.
+    /// </summary>
     public void MarkForDeletion(Segment segment)
     {
         segment.MarkForDeletion();
@@ -190,19 +241,30 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 
         for (var i = _markedForDeletion.Count - 1; i >= 0; i--)
         {
-            if (_markedForDeletion[i].DueMs > nowMs) continue;
+            if (_markedForDeletion[i].DueMs > nowMs)
+            {
+                continue;
+            }
+
             var segment = _markedForDeletion[i].Segment;
             _markedForDeletion.RemoveAt(i);
             Release(segment);
         }
     }
 
-    /// <summary>Like <see cref="DeleteFilesDue"/>, for the cleaner: takes the lock, and does not throw for a closed or failed log.</summary>
+    /// <summary>
+    /// Like <see cref="DeleteFilesDue"/>, for the cleaner: takes the lock, and does not throw for a closed or failed
+    /// log.
+    /// </summary>
     public void TryDeleteFilesDue()
     {
         lock (Lock)
         {
-            if (_markedForDeletion.Count == 0 || !folder.IsUsable) return;
+            if (_markedForDeletion.Count == 0 || !folder.IsUsable)
+            {
+                return;
+            }
+
             try
             {
                 DeleteFilesDue();
@@ -218,24 +280,38 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     public void Release(Segment segment)
     {
         var wasLastHold = segment.DropHold();
-        if (!wasLastHold) return;
+        if (!wasLastHold)
+        {
+            return;
+        }
 
         // Delete in the background, so that neither a reader nor the writer waits for the deletion of a large file.
-        if (segment.IsMarkedForDeletion) folder.Environment.RunInBackground(() => CloseOrDeleteFiles(segment));
-        else CloseOrDeleteFiles(segment);
+        if (segment.IsMarkedForDeletion)
+        {
+            folder.Environment.RunInBackground(() => CloseOrDeleteFiles(segment));
+        }
+        else
+        {
+            CloseOrDeleteFiles(segment);
+        }
     }
 
-    /// <summary>Releases the log's own holds. A running flush or read can open no file afterwards. Throws no disk error.</summary>
+    /// <summary>
+    /// Releases the log's own holds. A running flush or read can open no file afterwards. Throws no disk error.
+    /// </summary>
     public void Close()
     {
-        // Skip the deletion delay, which exists only for readers in this process. The last reader deletes a segment that is still held.
-        // Delete on this thread, because at shutdown the background threads have already ended.
+        // Skip the deletion delay, which exists only for readers in this process. The last reader deletes a segment
+        // that is still held. Delete on this thread, because at shutdown the background threads have already ended.
         // Union removes duplicates: a failed truncation leaves segments in both lists.
         foreach (var segment in _segments.Union(_markedForDeletion.Select(marked => marked.Segment)))
         {
             segment.PreventReopen();
             var wasLastHold = segment.DropHold();
-            if (wasLastHold) CloseOrDeleteFiles(segment);
+            if (wasLastHold)
+            {
+                CloseOrDeleteFiles(segment);
+            }
         }
         _markedForDeletion.Clear();
     }

@@ -11,7 +11,9 @@ public enum CleanupPolicies
     Compact = 2,
 }
 
-/// <summary>The topic settings that concern one partition's log, with Kafka's defaults. Each is named as its topic setting.</summary>
+/// <summary>
+/// The topic settings that concern one partition's log, with Kafka's defaults. Each is named as its topic setting.
+/// </summary>
 public sealed record LogSettings
 {
     public const long Unlimited = -1;
@@ -34,11 +36,15 @@ public sealed record LogSettings
     public long RetentionBytes { get; init; } = Unlimited;
 
     /// <summary>
-    /// Sealed segments are copied to tiered storage, and deleted locally only after that: see <see cref="Log.DeleteExpiredSegments"/>.
+    /// Sealed segments are copied to tiered storage, and deleted locally only after that: see
+    /// <see cref="Log.DeleteExpiredSegments"/>.
     /// </summary>
     public bool RemoteStorageEnable { get; init; }
 
-    /// <summary>With <see cref="RemoteStorageEnable"/>: nothing more is copied, and records stay on the local disk for the whole retention.</summary>
+    /// <summary>
+    /// With <see cref="RemoteStorageEnable"/>: nothing more is copied, and records stay on the local disk for the whole
+    /// retention.
+    /// </summary>
     public bool RemoteLogCopyDisable { get; init; }
 
     /// <summary>With <see cref="RemoteStorageEnable"/>, how long records stay on the local disk.</summary>
@@ -50,7 +56,9 @@ public sealed record LogSettings
     public long FlushMs { get; init; } = long.MaxValue;
     public CleanupPolicies CleanupPolicy { get; init; } = CleanupPolicies.Delete;
 
-    /// <summary>Compaction waits until uncompacted records make up more than this fraction of the log's bytes.</summary>
+    /// <summary>
+    /// Compaction waits until uncompacted records make up more than this fraction of the log's bytes.
+    /// </summary>
     public double MinCleanableDirtyRatio { get; init; } = 0.5;
 
     /// <summary>Records younger than this are not compacted.</summary>
@@ -72,7 +80,10 @@ public sealed record LogSettings
     /// <summary>Null is the codec's default.</summary>
     public int? CompressionLevel { get; init; }
 
-    /// <summary>Whether the topic has a key index. Compaction then keeps the last tombstone of a key, whose offset is the key's version.</summary>
+    /// <summary>
+    /// Whether the topic has a key index. Compaction then keeps the last tombstone of a key, whose offset is the key's
+    /// version.
+    /// </summary>
     public bool KeyIndex { get; init; }
 
     /// <summary>With <see cref="KeyIndex"/>: whether plain producers are rejected.</summary>
@@ -82,12 +93,15 @@ public sealed record LogSettings
     public long ProducerIdExpirationMs { get; init; } = 86_400_000;
 
     /// <summary>
-    /// Batches with an earlier leader epoch came from another cluster, whose producer ids mean nothing here: the log remembers their producers only
-    /// while a transaction is open. 0 for a partition that was never mirrored.
+    /// Batches with an earlier leader epoch came from another cluster, whose producer ids mean nothing here: the log
+    /// remembers their producers only while a transaction is open. 0 for a partition that was never mirrored.
     /// </summary>
     public int OwnFromEpoch { get; init; }
 
-    /// <summary>Whether producers may have their ids from another cluster. A batch is then a duplicate only if its records are the same.</summary>
+    /// <summary>
+    /// Whether producers may have their ids from another cluster. A batch is then a duplicate only if its records are
+    /// the same.
+    /// </summary>
     public bool MayShareProducerIds { get; init; }
 
     /// <summary>The retention limits that apply to the local disk.</summary>
@@ -100,7 +114,8 @@ public sealed record LogSettings
                 return (RetentionMs, RetentionBytes);
             }
 
-            return (GetStricterLimit(LocalRetentionMs, RetentionMs), GetStricterLimit(LocalRetentionBytes, RetentionBytes));
+            return (GetStricterLimit(LocalRetentionMs, RetentionMs),
+                GetStricterLimit(LocalRetentionBytes, RetentionBytes));
         }
     }
 

@@ -4,10 +4,14 @@ using Milena.Protocol;
 
 namespace Milena.Storage;
 
-/// <summary>A range of log bytes that a reader holds: consecutive batches as they are in the file. The last batch may be incomplete.</summary>
+/// <summary>
+/// A range of log bytes that a reader holds: consecutive batches as they are in the file. The last batch may be
+/// incomplete.
+/// </summary>
 /// <remarks>
-/// The bytes stay readable until <see cref="Dispose"/>, even if retention deletes the segment meanwhile. A slice holds no descriptor, because one
-/// response may have more slices than the process has descriptors. So a read can fail once the log is closed.
+/// The bytes stay readable until <see cref="Dispose"/>, even if retention deletes the segment meanwhile. A slice holds
+/// no descriptor, because one response may have more slices than the process has descriptors. So a read can fail once
+/// the log is closed.
 /// </remarks>
 public sealed class LogSlice : IRecordsSource
 {
@@ -33,11 +37,17 @@ public sealed class LogSlice : IRecordsSource
     public bool IsInMemory => _buffered is not null;
 
     /// <summary>Copies bytes from <paramref name="position"/>, counted from the slice's start.</summary>
-    /// <returns>Bytes copied; fewer than requested at the slice's end, or where a truncation has cut the file.</returns>
+    /// <returns>
+    /// Bytes copied; fewer than requested at the slice's end, or where a truncation has cut the file.
+    /// </returns>
     public int Read(int position, Span<byte> destination)
     {
         ObjectDisposedException.ThrowIf(_segment is null, this);
-        if (position < 0 || position >= Length) return 0;
+        if (position < 0 || position >= Length)
+        {
+            return 0;
+        }
+
         destination = destination[..Math.Min(destination.Length, Length - position)];
         if (_buffered is { } buffered)
         {
@@ -60,14 +70,21 @@ public sealed class LogSlice : IRecordsSource
         _heldFile ??= _file.HoldIfOpen();
         file = _heldFile?.Handle;
         start = _position;
-        if (file is null) ReleaseFile();
+        if (file is null)
+        {
+            ReleaseFile();
+        }
+
         return file is not null;
     }
 
     public void ReleaseFile()
     {
         var heldFile = Interlocked.Exchange(ref _heldFile, null);
-        if (heldFile is not null) _file.Release();
+        if (heldFile is not null)
+        {
+            _file.Release();
+        }
     }
 
     public byte[] ToArray()
@@ -80,7 +97,11 @@ public sealed class LogSlice : IRecordsSource
     public void Dispose()
     {
         var segment = Interlocked.Exchange(ref _segment, null);
-        if (segment is null) return;
+        if (segment is null)
+        {
+            return;
+        }
+
         _buffered?.Buffer.Dispose();
         ReleaseFile();
         _segments.Release(segment);

@@ -1,8 +1,15 @@
 namespace Milena.Storage;
 
-/// <summary>Removes the newest records of a log, and takes epochs, producer state and all offsets back with them.</summary>
+/// <summary>
+/// Removes the newest records of a log, and takes epochs, producer state and all offsets back with them.
+/// </summary>
 internal sealed class LogTruncator(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LogProducers producers, LogFlusher flusher,
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    LeaderEpochs epochs,
+    LogProducers producers,
+    LogFlusher flusher,
     CompactionState compaction)
 {
     /// <summary>A truncation has failed halfway, so the files may end before the log end offset.</summary>
@@ -14,7 +21,8 @@ internal sealed class LogTruncator(
         folder.ThrowIfUnusable();
         if (offset >= offsets.End)
         {
-            // Drop an epoch that this replica led without writing a record. Otherwise it would report that epoch to its leader for ever.
+            // Drop an epoch that this replica led without writing a record. Otherwise it would report that epoch to its
+            // leader for ever.
             folder.GuardWrite(() => epochs.TruncateFromEnd(offsets.End));
             return false;
         }
@@ -73,10 +81,14 @@ internal sealed class LogTruncator(
         }
     });
 
-    // Remove the last segment first, so that a crash leaves a shorter log, and never a log without its beginning or middle.
+    // Remove the last segment first, so that a crash leaves a shorter log, and never a log without its beginning or
+    // middle.
     private void MarkForDeletionFrom(int index)
     {
-        for (var i = segments.All.Length - 1; i >= index; i--) segments.MarkForDeletion(segments.All[i]);
+        for (var i = segments.All.Length - 1; i >= index; i--)
+        {
+            segments.MarkForDeletion(segments.All[i]);
+        }
     }
 
     private void ResetStateToEndOffset(long offset)

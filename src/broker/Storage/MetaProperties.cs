@@ -12,13 +12,17 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Guid Directory
     private const string CurrentVersion = "1";
 
     /// <summary>
-    /// Returns null if the file is missing (<paramref name="problem"/> is empty) or unusable (<paramref name="problem"/> says why).
+    /// Returns null if the file is missing (<paramref name="problem"/> is empty) or unusable
+    /// (<paramref name="problem"/> says why).
     /// </summary>
     public static MetaProperties? TryRead(IDisk disk, string directory, out string problem)
     {
         problem = "";
         var path = Path.Combine(directory, FileName);
-        if (!disk.FileExists(path)) return null;
+        if (!disk.FileExists(path))
+        {
+            return null;
+        }
 
         var values = ParseProperties(Encoding.UTF8.GetString(disk.ReadAll(path)));
         var version = values.GetValueOrDefault("version");

@@ -7,8 +7,9 @@ namespace Milena.Storage;
 
 /// <summary>A log directory's file of one offset per partition, lines of "topic partition offset".</summary>
 /// <remarks>
-/// One changed digit could delete records or skip their recovery, and Kafka's format has no checksum. So the last line holds one, as the offset of a
-/// partition whose name no topic can have. Kafka and earlier versions ignore that line, and drop it when they write the file.
+/// One changed digit could delete records or skip their recovery, and Kafka's format has no checksum. So the last line
+/// holds one, as the offset of a partition whose name no topic can have. Kafka and earlier versions ignore that line,
+/// and drop it when they write the file.
 /// </remarks>
 public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, ILogger logger)
 {
@@ -24,14 +25,20 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
     /// <summary>Whether the file had a checksum when it was read.</summary>
     internal bool HasChecksum { get; private set; }
 
-    /// <summary>The offsets last written. Empty if the file is missing or damaged, because the offsets only save work. Damage is logged.</summary>
+    /// <summary>
+    /// The offsets last written. Empty if the file is missing or damaged, because the offsets only save work. Damage is
+    /// logged.
+    /// </summary>
     public Dictionary<TopicPartition, long> Read() => TryRead() ?? [];
 
     /// <summary>As <see cref="Read"/>; null when the file is missing, empty or damaged.</summary>
     internal Dictionary<TopicPartition, long>? TryRead()
     {
         // Kafka creates its checkpoints empty.
-        if (disk.FileLength(_path) == 0) return null;
+        if (disk.FileLength(_path) == 0)
+        {
+            return null;
+        }
 
         var offsets = TryParseFile();
         if (offsets is null)
@@ -64,21 +71,36 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
     {
         var entries = TextCheckpoint.TryRead(disk, _path, fields: 3);
         HasChecksum = entries is [.., [ChecksumTopic, _, _]];
-        if (entries is null) return null;
+        if (entries is null)
+        {
+            return null;
+        }
 
         if (HasChecksum)
         {
             var lines = entries.ConvertAll(entry => string.Join(' ', entry));
             var body = Encoding.UTF8.GetBytes(string.Join('\n', lines[..^1]));
-            if (lines[^1] != CreateChecksumLine(body)) return null;
+            if (lines[^1] != CreateChecksumLine(body))
+            {
+                return null;
+            }
+
             entries = entries[..^1];
         }
 
         var offsets = new Dictionary<TopicPartition, long>();
         foreach (var entry in entries)
         {
-            if (!TextCheckpoint.TryParseInt(entry[1], out var partition)) return null;
-            if (!TextCheckpoint.TryParseLong(entry[2], out var offset) || offset < 0) return null;
+            if (!TextCheckpoint.TryParseInt(entry[1], out var partition))
+            {
+                return null;
+            }
+
+            if (!TextCheckpoint.TryParseLong(entry[2], out var offset) || offset < 0)
+            {
+                return null;
+            }
+
             offsets[new TopicPartition(entry[0], partition)] = offset;
         }
 

@@ -18,14 +18,27 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
     public IndexFile File => _entries;
     public int Count => _entries.Count;
 
-    /// <summary>Opens a sealed index and checks that its last entry fits the segment. False if the index must be rebuilt.</summary>
+    /// <summary>
+    /// Opens a sealed index and checks that its last entry fits the segment. False if the index must be rebuilt.
+    /// </summary>
     public bool TryOpen(int segmentBytes)
     {
-        if (!_entries.TryOpenSealed()) return false;
-        if (Count == 0) return true;
+        if (!_entries.TryOpenSealed())
+        {
+            return false;
+        }
+
+        if (Count == 0)
+        {
+            return true;
+        }
+
         var (offset, position) = ReadEntry(Count - 1);
         var fitsSegment = offset >= baseOffset && position >= 0 && position < segmentBytes;
-        if (!fitsSegment) return false;
+        if (!fitsSegment)
+        {
+            return false;
+        }
 
         return Count == 1 || ReadEntry(0).Offset < offset;
     }
@@ -46,7 +59,10 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
         return ParseEntry(entry);
     }
 
-    /// <summary>The entry of the largest offset that is not above <paramref name="offset"/>; the segment's start when there is none.</summary>
+    /// <summary>
+    /// The entry of the largest offset that is not above <paramref name="offset"/>; the segment's start when there is
+    /// none.
+    /// </summary>
     public (long Offset, int Position) Floor(long offset)
     {
         FloorIndex(offset, out var entry);
@@ -64,7 +80,9 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
 
     public IEnumerable<(long Offset, int Position)> Entries() => _entries.Entries(ParseEntry);
 
-    /// <summary>The largest indexed batch position that is not above <paramref name="position"/>; 0 if there is none.</summary>
+    /// <summary>
+    /// The largest indexed batch position that is not above <paramref name="position"/>; 0 if there is none.
+    /// </summary>
     public int FloorPosition(int position)
     {
         var low = 0;
@@ -72,8 +90,14 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (ReadEntry(middle).Position <= position) low = middle + 1;
-            else high = middle;
+            if (ReadEntry(middle).Position <= position)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
         return low == 0 ? 0 : ReadEntry(low - 1).Position;
     }

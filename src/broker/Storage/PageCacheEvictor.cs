@@ -1,10 +1,12 @@
 namespace Milena.Storage;
 
-/// <summary>Drops the older bytes of a follower's log from the page cache: see <see cref="Log.EvictFollowed"/>.</summary>
+/// <summary>
+/// Drops the older bytes of a follower's log from the page cache: see <see cref="Log.EvictFollowed"/>.
+/// </summary>
 internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
 {
-    // Each eviction covers this many steps. The system needs time to write the newest bytes to disk and cannot evict them before, so the following
-    // evictions try the same range again.
+    // Each eviction covers this many steps. The system needs time to write the newest bytes to disk and cannot evict
+    // them before, so the following evictions try the same range again.
     private const int EvictionSteps = 4;
     private const long EvictionStepBytes = 8 << 20;
 
@@ -15,15 +17,26 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
     public void OnRead()
     {
         // Readers on many threads would contend for a field that each of them writes.
-        if (!_readSinceEviction) _readSinceEviction = true;
+        if (!_readSinceEviction)
+        {
+            _readSinceEviction = true;
+        }
     }
 
     public void OnAppended(int appended)
     {
         var cachedBytes = folder.Environment.CachedBytes;
-        if (cachedBytes < 0 || folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)) return;
+        if (cachedBytes < 0 || folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact))
+        {
+            return;
+        }
+
         _appendedSinceEviction += appended;
-        if (_appendedSinceEviction < EvictionStepBytes || _evicting) return;
+        if (_appendedSinceEviction < EvictionStepBytes || _evicting)
+        {
+            return;
+        }
+
         _appendedSinceEviction = 0;
         if (_readSinceEviction)
         {
@@ -31,7 +44,8 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
             return;
         }
         _evicting = true;
-        folder.Environment.RunInBackground(() => EvictRange(cachedBytes, cachedBytes + (EvictionSteps * EvictionStepBytes)));
+        folder.Environment.RunInBackground(
+            () => EvictRange(cachedBytes, cachedBytes + (EvictionSteps * EvictionStepBytes)));
     }
 
     /// <param name="from">The distance in bytes from the log's end to the newest byte to evict.</param>
@@ -45,7 +59,11 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
             for (var i = allSegments.Length - 1; i >= 0 && distanceFromEnd < to; i--)
             {
                 var segment = allSegments[i];
-                if (!segment.TryAcquire()) return;
+                if (!segment.TryAcquire())
+                {
+                    return;
+                }
+
                 try
                 {
                     var size = segment.Size;

@@ -6,42 +6,56 @@ namespace Milena.Storage;
 
 /// <summary>Names the folders of a log directory's partitions, and removes them. Thread-safe.</summary>
 /// <remarks>
-/// A folder has Kafka's name if the file system can give it. Otherwise it gets a <see cref="LogFiles.NumberedFolder"/>: where case is ignored and
-/// another topic has the name, or where the name is that of a device. A removal that meets a shortage is finished later.
+/// A folder has Kafka's name if the file system can give it. Otherwise it gets a <see cref="LogFiles.NumberedFolder"/>:
+/// where case is ignored and another topic has the name, or where the name is that of a device. A removal that meets a
+/// shortage is finished later.
 /// </remarks>
 internal sealed class PartitionFolders(LogEnvironment environment, string directory)
 {
     private readonly IDisk _disk = environment.Disk;
     private readonly ConcurrentDictionary<Removal, bool> _postponedRemovals = new();
 
-    /// <summary>Whether the folder of a removed log still has a partition's name, under which the next start would load it.</summary>
+    /// <summary>
+    /// Whether the folder of a removed log still has a partition's name, under which the next start would load it.
+    /// </summary>
     public bool HasUnmarkedFolders => _postponedRemovals.Keys.Any(removal => !removal.IsMarked);
 
     public bool HasPostponedRemovals => !_postponedRemovals.IsEmpty;
 
-    /// <summary>The path for a partition's log. No other partition has it, and no removed log. One caller at a time.</summary>
+    /// <summary>
+    /// The path for a partition's log. No other partition has it, and no removed log. One caller at a time.
+    /// </summary>
     public string ChoosePath(TopicPartition partition)
     {
-        foreach (var removal in _postponedRemovals.Keys.Where(removal => removal.Partition == partition)) MarkFolder(removal);
+        foreach (var removal in _postponedRemovals.Keys.Where(removal => removal.Partition == partition))
+        {
+            MarkFolder(removal);
+        }
+
         return FindUsablePath(partition.ToString());
     }
 
-    public string ChooseFuturePath(TopicPartition partition) => FindUsablePath(LogFiles.FutureFolder(partition, environment.NextUuid()));
+    public string ChooseFuturePath(TopicPartition partition) =>
+        FindUsablePath(LogFiles.FutureFolder(partition, environment.NextUuid()));
 
     /// <summary>Renames the folder of a closed log to <c>…-stray</c>, now or later.</summary>
     /// <returns>Its new path.</returns>
     public string MarkStray(TopicPartition partition, string folder)
     {
-        var removal = new Removal(partition, folder, CreateMarkedPath(partition, LogFiles.StrayFolder), deletesFiles: false);
+        var removal =
+            new Removal(partition, folder, CreateMarkedPath(partition, LogFiles.StrayFolder), deletesFiles: false);
         TryRunOrPostpone(removal, MarkFolder);
         return removal.Target;
     }
 
-    /// <summary>Renames the folder of a closed log to <c>…-delete</c>, so that a crash leaves no half-deleted partition.</summary>
+    /// <summary>
+    /// Renames the folder of a closed log to <c>…-delete</c>, so that a crash leaves no half-deleted partition.
+    /// </summary>
     /// <returns>The path for <see cref="DeleteMarked"/>; null if both steps are postponed.</returns>
     public string? MarkDeleted(TopicPartition partition, string folder)
     {
-        var removal = new Removal(partition, folder, CreateMarkedPath(partition, LogFiles.DeletedFolder), deletesFiles: true);
+        var removal =
+            new Removal(partition, folder, CreateMarkedPath(partition, LogFiles.DeletedFolder), deletesFiles: true);
         return TryRunOrPostpone(removal, MarkFolder) ? removal.Target : null;
     }
 
@@ -53,14 +67,20 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
 
     public void Delete(TopicPartition partition, string folder)
     {
-        if (MarkDeleted(partition, folder) is { } markedFolder) DeleteMarked(markedFolder);
+        if (MarkDeleted(partition, folder) is { } markedFolder)
+        {
+            DeleteMarked(markedFolder);
+        }
     }
 
     public void FinishRemovals()
     {
         foreach (var removal in _postponedRemovals.Keys)
         {
-            if (TryRunOrPostpone(removal, FinishRemoval)) _postponedRemovals.TryRemove(removal, out _);
+            if (TryRunOrPostpone(removal, FinishRemoval))
+            {
+                _postponedRemovals.TryRemove(removal, out _);
+            }
         }
     }
 
@@ -85,18 +105,28 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
         for (var number = 1; candidate.Length <= LogFiles.MaxFolderName; number++)
         {
             var path = Path.Combine(directory, candidate);
-            if (!_disk.IsReservedName(candidate) && !ExistsInOtherCase(path)) return path;
+            if (!_disk.IsReservedName(candidate) && !ExistsInOtherCase(path))
+            {
+                return path;
+            }
+
             candidate = LogFiles.NumberedFolder(name, number);
         }
 
-        throw new LogIOException($"The folder name '{candidate}' is too long. Use a shorter name for the topic.", new PathTooLongException());
+        throw new LogIOException(
+            $"The folder name '{candidate}' is too long. Use a shorter name for the topic.",
+            new PathTooLongException());
     }
 
     private bool ExistsInOtherCase(string path) => _disk.FolderExists(path) && !_disk.Folders(directory).Contains(path);
 
     private string CreateMarkedPath(TopicPartition partition, Func<TopicPartition, Guid, string> createName)
     {
-        if (_disk.IsReservedName(partition.ToString())) partition = partition with { Topic = LogFiles.NumberedFolder(partition.Topic, 1) };
+        if (_disk.IsReservedName(partition.ToString()))
+        {
+            partition = partition with { Topic = LogFiles.NumberedFolder(partition.Topic, 1) };
+        }
+
         return Path.Combine(directory, createName(partition, environment.NextUuid()));
     }
 
@@ -110,18 +140,34 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
         }
         catch (Exception error) when (error.IsShortage())
         {
-            if (_postponedRemovals.TryAdd(removal, true)) StorageEvents.RemovalPostponed(environment.Logger, removal.Folder, error.Message);
+            if (_postponedRemovals.TryAdd(removal, true))
+            {
+                StorageEvents.RemovalPostponed(environment.Logger, removal.Folder, error.Message);
+            }
+
             return false;
         }
     }
 
     private void MarkFolder(Removal removal)
     {
-        if (removal.IsMarked) return;
+        if (removal.IsMarked)
+        {
+            return;
+        }
+
         lock (removal.Lock)
         {
-            if (removal.IsMarked) return;
-            if (!removal.IsRenamed) Move(removal.Folder, removal.Target);
+            if (removal.IsMarked)
+            {
+                return;
+            }
+
+            if (!removal.IsRenamed)
+            {
+                Move(removal.Folder, removal.Target);
+            }
+
             removal.IsRenamed = true;
             _disk.SyncFolder(directory);
             removal.IsMarked = true;
@@ -133,7 +179,10 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
         MarkFolder(removal);
         lock (removal.Lock)
         {
-            if (removal.DeletesFiles && _disk.FolderExists(removal.Target)) _disk.DeleteFolder(removal.Target);
+            if (removal.DeletesFiles && _disk.FolderExists(removal.Target))
+            {
+                _disk.DeleteFolder(removal.Target);
+            }
         }
     }
 

@@ -3,7 +3,10 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>The file <c>partition.metadata</c>, which binds a folder to its topic's id, so that a recreated topic never meets old records.</summary>
+/// <summary>
+/// The file <c>partition.metadata</c>, which binds a folder to its topic's id, so that a recreated topic never meets
+/// old records.
+/// </summary>
 public static class PartitionMetadata
 {
     private const string VersionLine = "version: 0";
@@ -13,9 +16,18 @@ public static class PartitionMetadata
     public static Guid? TryRead(IDisk disk, string folder)
     {
         var path = Path.Combine(folder, LogFiles.Metadata);
-        if (!disk.FileExists(path)) return null;
-        var lines = Encoding.UTF8.GetString(disk.ReadAll(path)).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (lines.Length != 2 || lines[0] != VersionLine || !lines[1].StartsWith(TopicIdKey, StringComparison.Ordinal)) return null;
+        if (!disk.FileExists(path))
+        {
+            return null;
+        }
+
+        var lines = Encoding.UTF8.GetString(disk.ReadAll(path))
+            .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (lines.Length != 2 || lines[0] != VersionLine || !lines[1].StartsWith(TopicIdKey, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
         return Uuid.TryParse(lines[1].AsSpan(TopicIdKey.Length), out var id) ? id : null;
     }
 
@@ -30,10 +42,15 @@ public static class PartitionMetadata
     internal static void Sync(IDisk disk, string folder)
     {
         var path = Path.Combine(folder, LogFiles.Metadata);
-        if (!disk.FileExists(path)) return;
+        if (!disk.FileExists(path))
+        {
+            return;
+        }
+
         using var file = disk.Open(path, FileOpenMode.Existing);
         file.Sync();
     }
 
-    private static byte[] FormatContent(Guid topicId) => Encoding.UTF8.GetBytes($"{VersionLine}\n{TopicIdKey}{Uuid.ToText(topicId)}");
+    private static byte[] FormatContent(Guid topicId) =>
+        Encoding.UTF8.GetBytes($"{VersionLine}\n{TopicIdKey}{Uuid.ToText(topicId)}");
 }

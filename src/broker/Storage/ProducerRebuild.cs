@@ -4,36 +4,51 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// Rebuilds the producer state up to an offset, from the latest intact snapshot at or below it and the batches after that snapshot.
+/// Rebuilds the producer state up to an offset, from the latest intact snapshot at or below it and the batches after
+/// that snapshot.
 /// </summary>
-internal sealed class ProducerRebuild(LogEnvironment environment, string folder, IReadOnlyList<Segment> segments, ProducerStates producers)
+internal sealed class ProducerRebuild(
+    LogEnvironment environment, string folder, IReadOnlyList<Segment> segments, ProducerStates producers)
 {
     /// <summary>False if the caller knows that the folder has none, which saves listing it.</summary>
     public bool MayHaveSnapshots { get; init; } = true;
 
-    /// <param name="force">True to start again from a snapshot; false to continue from the current producer state.</param>
+    /// <param name="force">
+    /// True to start again from a snapshot; false to continue from the current producer state.
+    /// </param>
     [SkipLocalsInit]
     public void Run(long offset, bool force)
     {
-        if (force) RestoreSnapshot(offset);
+        if (force)
+        {
+            RestoreSnapshot(offset);
+        }
+
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
         for (var i = 0; i < segments.Count && segments[i].BaseOffset < offset; i++)
         {
             var segment = segments[i];
             var isAlreadyApplied = i < segments.Count - 1 && segments[i + 1].BaseOffset <= producers.EndOffset;
-            if (segment.Size == 0 || isAlreadyApplied) continue;
+            if (segment.Size == 0 || isAlreadyApplied)
+            {
+                continue;
+            }
 
             segment.TryFindStart(producers.EndOffset, segment.Size, out var position, out _);
             var scanner = new BatchScanner(segment.File, position, segment.Size, buffer);
             while (scanner.MoveNext() && scanner.Header.BaseOffset < offset)
             {
-                if (scanner.Header.BaseOffset >= producers.EndOffset) Apply(producers, segment, scanner.Header, scanner.Position);
+                if (scanner.Header.BaseOffset >= producers.EndOffset)
+                {
+                    Apply(producers, segment, scanner.Header, scanner.Position);
+                }
             }
         }
         producers.EndOffset = offset;
     }
 
-    public static CompletedTransaction? Apply(ProducerStates producers, Segment segment, in RecordBatchHeader header, int position)
+    public static CompletedTransaction? Apply(
+        ProducerStates producers, Segment segment, in RecordBatchHeader header, int position)
     {
         EndTransactionMarker? marker = null;
         if (header.IsControl && header.HasProducerId)
@@ -50,8 +65,8 @@ internal sealed class ProducerRebuild(LogEnvironment environment, string folder,
 
     private void RestoreSnapshot(long offset)
     {
-        // Ignore snapshots below the first segment, because the records in between are gone. An unknown producer may send any sequence, but a
-        // producer with outdated state would be rejected.
+        // Ignore snapshots below the first segment, because the records in between are gone. An unknown producer may
+        // send any sequence, but a producer with outdated state would be rejected.
         var firstBaseOffset = segments.Count > 0 ? segments[0].BaseOffset : 0;
         var snapshotOffsets = ListSnapshotOffsets(firstBaseOffset, offset);
         for (var i = snapshotOffsets.Count - 1; i >= 0; i--)
@@ -80,8 +95,15 @@ internal sealed class ProducerRebuild(LogEnvironment environment, string folder,
 
         foreach (var path in environment.Disk.Files(folder))
         {
-            if (!LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var offset)) continue;
-            if (offset >= minOffset && offset <= maxOffset) offsets.Add(offset);
+            if (!LogFiles.TryParse(path, LogFiles.SnapshotSuffix, out var offset))
+            {
+                continue;
+            }
+
+            if (offset >= minOffset && offset <= maxOffset)
+            {
+                offsets.Add(offset);
+            }
         }
 
         offsets.Sort();

@@ -45,18 +45,35 @@ internal static class ProducerSnapshot
     /// <summary>Null if the bytes are not an intact snapshot.</summary>
     public static List<ProducerState>? TryRead(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < EntriesAt || BinaryPrimitives.ReadInt16BigEndian(bytes) != Version) return null;
-        if (BinaryPrimitives.ReadUInt32BigEndian(bytes[CrcAt..]) != Crc32C.Compute(bytes[CountAt..])) return null;
+        if (bytes.Length < EntriesAt || BinaryPrimitives.ReadInt16BigEndian(bytes) != Version)
+        {
+            return null;
+        }
+
+        if (BinaryPrimitives.ReadUInt32BigEndian(bytes[CrcAt..]) != Crc32C.Compute(bytes[CountAt..]))
+        {
+            return null;
+        }
+
         var count = BinaryPrimitives.ReadInt32BigEndian(bytes[CountAt..]);
-        if (count < 0 || bytes.Length != EntriesAt + ((long)count * EntryBytes)) return null;
+        if (count < 0 || bytes.Length != EntriesAt + ((long)count * EntryBytes))
+        {
+            return null;
+        }
+
         var producers = new List<ProducerState>(count);
-        for (var i = 0; i < count; i++) producers.Add(ReadEntry(bytes.Slice(EntriesAt + (i * EntryBytes), EntryBytes)));
+        for (var i = 0; i < count; i++)
+        {
+            producers.Add(ReadEntry(bytes.Slice(EntriesAt + (i * EntryBytes), EntryBytes)));
+        }
+
         return producers;
     }
 
     private static void WriteEntry(Span<byte> entry, ProducerState producer)
     {
-        var lastBatch = producer.LastBatch ?? new ProducerBatch(RecordBatchHeader.None, RecordBatchHeader.None, 0, RecordBatchHeader.None);
+        var lastBatch = producer.LastBatch
+            ?? new ProducerBatch(RecordBatchHeader.None, RecordBatchHeader.None, 0, RecordBatchHeader.None);
         BinaryPrimitives.WriteInt64BigEndian(entry, producer.ProducerId);
         BinaryPrimitives.WriteInt16BigEndian(entry[8..], producer.Epoch);
         BinaryPrimitives.WriteInt32BigEndian(entry[10..], lastBatch.LastSequence);

@@ -3,7 +3,9 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>What a partition remembers of one batch of an idempotent producer, to recognise it when it is sent again.</summary>
+/// <summary>
+/// What a partition remembers of one batch of an idempotent producer, to recognise it when it is sent again.
+/// </summary>
 internal readonly record struct ProducerBatch(int LastSequence, long LastOffset, int OffsetDelta, long Timestamp)
 {
     public long FirstOffset => LastOffset - OffsetDelta;
@@ -34,14 +36,18 @@ internal sealed class ProducerState(long producerId)
     public int CoordinatorEpoch { get; set; } = RecordBatchHeader.None;
     public long LastTimestamp { get; set; } = RecordBatchHeader.None;
 
-    /// <summary>When this process last appended a batch of the producer, on a monotonic clock; null if the state was loaded from files.</summary>
+    /// <summary>
+    /// When this process last appended a batch of the producer, on a monotonic clock; null if the state was loaded from
+    /// files.
+    /// </summary>
     public TimeSpan? AppendedAt { get; set; }
 
     /// <summary>-1 when no transaction is open.</summary>
     public long TransactionFirstOffset { get; set; } = RecordBatchHeader.None;
 
     /// <summary>
-    /// The offset of the producer's last marker that this process has seen; -1 for none. It distinguishes one transaction from the next.
+    /// The offset of the producer's last marker that this process has seen; -1 for none. It distinguishes one
+    /// transaction from the next.
     /// </summary>
     public long LastMarkerOffset { get; set; } = RecordBatchHeader.None;
     public bool InTransaction => TransactionFirstOffset != RecordBatchHeader.None;
@@ -51,7 +57,11 @@ internal sealed class ProducerState(long producerId)
     /// <summary>Sets the producer epoch. A new epoch discards the batches of the old one.</summary>
     public void SetEpoch(short epoch)
     {
-        if (epoch == Epoch) return;
+        if (epoch == Epoch)
+        {
+            return;
+        }
+
         Epoch = epoch;
         _count = 0;
     }
@@ -71,16 +81,29 @@ internal sealed class ProducerState(long producerId)
     /// <summary>Inserts earlier batches, given oldest first, before the only known batch.</summary>
     public void PrependBatches(IReadOnlyCollection<ProducerBatch> earlier)
     {
-        if (LastBatch is not { } last) return;
+        if (LastBatch is not { } last)
+        {
+            return;
+        }
+
         _count = 0;
-        foreach (var batch in earlier) Add(batch);
+        foreach (var batch in earlier)
+        {
+            Add(batch);
+        }
+
         Add(last);
     }
 
-    /// <summary>Adds the earlier batches that another state of this producer knows. That state may be ahead of the log.</summary>
+    /// <summary>
+    /// Adds the earlier batches that another state of this producer knows. That state may be ahead of the log.
+    /// </summary>
     public void PrependBatchesFrom(ProducerState other)
     {
-        if (other.Epoch != Epoch || LastBatch is not { } last) return;
+        if (other.Epoch != Epoch || LastBatch is not { } last)
+        {
+            return;
+        }
 
         var earlierBatches = ListBatches()
             .UnionBy(other.ListBatches(), batch => batch.LastOffset)
@@ -92,14 +115,22 @@ internal sealed class ProducerState(long producerId)
     public bool TryFindDuplicate(in RecordBatchHeader header, out ProducerBatch duplicate)
     {
         duplicate = default;
-        if (header.ProducerEpoch != Epoch) return false;
+        if (header.ProducerEpoch != Epoch)
+        {
+            return false;
+        }
+
         for (var i = 0; i < _count; i++)
         {
             duplicate = _batches[(_oldestIndex + i) % RememberedBatches];
-            if (duplicate.FirstSequence == header.BaseSequence && duplicate.LastSequence == header.LastSequence) return true;
+            if (duplicate.FirstSequence == header.BaseSequence && duplicate.LastSequence == header.LastSequence)
+            {
+                return true;
+            }
         }
         return false;
     }
 
-    private IEnumerable<ProducerBatch> ListBatches() => Enumerable.Range(_oldestIndex, _count).Select(index => _batches[index % RememberedBatches]);
+    private IEnumerable<ProducerBatch> ListBatches() =>
+        Enumerable.Range(_oldestIndex, _count).Select(index => _batches[index % RememberedBatches]);
 }

@@ -17,21 +17,28 @@ public enum AppendOrigin
 /// <summary>The state of one producer in a partition; -1 in fields without a value.</summary>
 /// <param name="TransactionFirstOffset">The first offset of the producer's open transaction.</param>
 public readonly record struct ProducerDescription(
-    long ProducerId, short Epoch, int LastSequence, long LastTimestamp, int CoordinatorEpoch, long TransactionFirstOffset);
+    long ProducerId,
+    short Epoch,
+    int LastSequence,
+    long LastTimestamp,
+    int CoordinatorEpoch,
+    long TransactionFirstOffset);
 
 /// <summary>A transaction that a marker ended.</summary>
 internal readonly record struct CompletedTransaction(long ProducerId, long FirstOffset, long LastOffset, bool Aborted);
 
 /// <summary>
-/// All producers of one partition: sequences, duplicates, open transactions (KIP-98). No I/O. There is one writer; other threads may call only the
-/// read methods that take the lock.
+/// All producers of one partition: sequences, duplicates, open transactions (KIP-98). No I/O. There is one writer;
+/// other threads may call only the read methods that take the lock.
 /// </summary>
-/// <remarks>As in Kafka 4, an unknown producer may start with any sequence: UNKNOWN_PRODUCER_ID is never returned.</remarks>
+/// <remarks>
+/// As in Kafka 4, an unknown producer may start with any sequence: UNKNOWN_PRODUCER_ID is never returned.
+/// </remarks>
 internal sealed class ProducerStates
 {
     /// <summary>
-    /// Expiration goes by the records' timestamps, which may be old, as in a replay. Such a producer must still be fenced and deduplicated while it
-    /// writes. Kafka keeps it until its next check, at most this long.
+    /// Expiration goes by the records' timestamps, which may be old, as in a replay. Such a producer must still be
+    /// fenced and deduplicated while it writes. Kafka keeps it until its next check, at most this long.
     /// </summary>
     private static readonly TimeSpan MinIdleToExpire = TimeSpan.FromMinutes(10);
 
@@ -51,28 +58,42 @@ internal sealed class ProducerStates
     /// <inheritdoc cref="LogSettings.OwnFromEpoch"/>
     public int OwnFromEpoch { get; set; }
 
-    /// <summary>First offset of the earliest transaction that is open, or whose marker is not yet below the high watermark.</summary>
+    /// <summary>
+    /// First offset of the earliest transaction that is open, or whose marker is not yet below the high watermark.
+    /// </summary>
     public long? FirstUnstableOffset
     {
         get
         {
             var ongoing = _ongoingTransactions.Count > 0 ? _ongoingTransactions.First().Key : long.MaxValue;
-            var unreplicated = _unreplicatedTransactions.Count > 0 ? _unreplicatedTransactions.First().Key : long.MaxValue;
+            var unreplicated = _unreplicatedTransactions.Count > 0
+                ? _unreplicatedTransactions.First().Key
+                : long.MaxValue;
             var first = Math.Min(ongoing, unreplicated);
             return first < long.MaxValue ? first : null;
         }
     }
 
     /// <param name="entry">As for <see cref="Log.Append"/>.</param>
-    /// <param name="duplicate">The batch as it was first appended, when the response is <see cref="ErrorCode.DuplicateSequenceNumber"/>.</param>
+    /// <param name="duplicate">
+    /// The batch as it was first appended, when the response is <see cref="ErrorCode.DuplicateSequenceNumber"/>.
+    /// </param>
     public ErrorCode ValidateBatch(
         in RecordBatchHeader header, AppendOrigin origin, in EndTransactionMarker? marker, long entry,
         out ProducerBatch duplicate, out string? message)
     {
         duplicate = default;
         message = null;
-        if (origin == AppendOrigin.Replication || !_producers.TryGetValue(header.ProducerId, out var producer)) return ErrorCode.None;
-        if (origin == AppendOrigin.Client && producer.TryFindDuplicate(header, out duplicate)) return ErrorCode.DuplicateSequenceNumber;
+        if (origin == AppendOrigin.Replication || !_producers.TryGetValue(header.ProducerId, out var producer))
+        {
+            return ErrorCode.None;
+        }
+
+        if (origin == AppendOrigin.Client && producer.TryFindDuplicate(header, out duplicate))
+        {
+            return ErrorCode.DuplicateSequenceNumber;
+        }
+
         if (header.ProducerEpoch < producer.Epoch)
         {
             message = $"Producer {header.ProducerId} sent epoch {header.ProducerEpoch}, which epoch {producer.Epoch} has replaced.";
@@ -142,11 +163,19 @@ internal sealed class ProducerStates
 
     /// <summary>Updates the state for an appended batch.</summary>
     /// <param name="appendedAt"><inheritdoc cref="ProducerState.AppendedAt"/></param>
-    public CompletedTransaction? Apply(in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
+    public CompletedTransaction? Apply(
+        in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
     {
         EndOffset = header.NextOffset;
-        if (!header.HasProducerId) return null;
-        if (header.IsControl && marker is null) return null;
+        if (!header.HasProducerId)
+        {
+            return null;
+        }
+
+        if (header.IsControl && marker is null)
+        {
+            return null;
+        }
 
         lock (_lock)
         {
@@ -165,8 +194,11 @@ internal sealed class ProducerStates
     public Dictionary<long, LastBatch> LastBatches()
     {
         lock (_lock)
+        {
             return _producers.ToDictionary(
-                producer => producer.Key, producer => new LastBatch(producer.Value.Epoch, producer.Value.LastBatch?.LastOffset));
+                producer => producer.Key,
+                producer => new LastBatch(producer.Value.Epoch, producer.Value.LastBatch?.LastOffset));
+        }
     }
 
     public (bool IsOpen, long Entry) TransactionOf(long producerId, short epoch)
@@ -199,7 +231,8 @@ internal sealed class ProducerStates
         producer.CoordinatorEpoch,
         producer.TransactionFirstOffset);
 
-    private CompletedTransaction? TrackBatch(in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
+    private CompletedTransaction? TrackBatch(
+        in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
     {
         if (!_producers.TryGetValue(header.ProducerId, out var producer))
         {
@@ -209,8 +242,13 @@ internal sealed class ProducerStates
         producer.SetEpoch(header.ProducerEpoch);
         producer.LastTimestamp = header.MaxTimestamp;
         producer.AppendedAt = appendedAt;
-        if (marker is { } endMarker) return CompleteTransaction(producer, endMarker, header.BaseOffset);
-        producer.Add(new ProducerBatch(header.LastSequence, header.LastOffset, header.LastOffsetDelta, header.MaxTimestamp));
+        if (marker is { } endMarker)
+        {
+            return CompleteTransaction(producer, endMarker, header.BaseOffset);
+        }
+
+        producer.Add(
+            new ProducerBatch(header.LastSequence, header.LastOffset, header.LastOffsetDelta, header.MaxTimestamp));
         if (header.IsTransactional && !producer.InTransaction)
         {
             producer.TransactionFirstOffset = header.BaseOffset;
@@ -231,11 +269,17 @@ internal sealed class ProducerStates
             completed = TrackBatch(header, marker);
         }
 
-        if (_producers.TryGetValue(header.ProducerId, out var producer) && !producer.InTransaction) _producers.Remove(header.ProducerId);
+        if (_producers.TryGetValue(header.ProducerId, out var producer) && !producer.InTransaction)
+        {
+            _producers.Remove(header.ProducerId);
+        }
+
         return completed;
     }
 
-    /// <summary>The last stable offset after <paramref name="completed"/> ended: no other transaction was open below it.</summary>
+    /// <summary>
+    /// The last stable offset after <paramref name="completed"/> ended: no other transaction was open below it.
+    /// </summary>
     public long LastStableOffset(in CompletedTransaction completed)
     {
         var offsetAfterMarker = completed.LastOffset + 1;
@@ -247,14 +291,21 @@ internal sealed class ProducerStates
         return Math.Min(_ongoingTransactions.First().Key, offsetAfterMarker);
     }
 
-    /// <summary>Forgets transactions that ended below <paramref name="highWatermark"/>: they no longer limit the last stable offset.</summary>
+    /// <summary>
+    /// Forgets transactions that ended below <paramref name="highWatermark"/>: they no longer limit the last stable
+    /// offset.
+    /// </summary>
     public void OnHighWatermark(long highWatermark) => RemoveTransactionsEndedBelow(highWatermark);
 
-    /// <summary>Forgets transactions that ended below the log start offset, because their records are deleted.</summary>
+    /// <summary>
+    /// Forgets transactions that ended below the log start offset, because their records are deleted.
+    /// </summary>
     public void OnLogStart(long logStartOffset) => RemoveTransactionsEndedBelow(logStartOffset);
 
     /// <summary>Forgets producers that were silent for the expiration time and have no open transaction.</summary>
-    /// <param name="monotonicNow">By the clock of <see cref="ProducerState.AppendedAt"/>; not needed while a log is loaded.</param>
+    /// <param name="monotonicNow">
+    /// By the clock of <see cref="ProducerState.AppendedAt"/>; not needed while a log is loaded.
+    /// </param>
     public void Expire(long nowMs, long expirationMs, TimeSpan? monotonicNow = null)
     {
         var minIdle = TimeSpan.FromMilliseconds(Math.Min(expirationMs, MinIdleToExpire.TotalMilliseconds));
@@ -264,7 +315,10 @@ internal sealed class ProducerStates
             var hasAppendedRecently = monotonicNow is { } now
                 && producer.AppendedAt is { } appendedAt
                 && now - appendedAt < minIdle;
-            if (hasAppendedRecently || producer.InTransaction) continue;
+            if (hasAppendedRecently || producer.InTransaction)
+            {
+                continue;
+            }
 
             if (nowMs - producer.LastTimestamp >= expirationMs)
             {
@@ -272,16 +326,27 @@ internal sealed class ProducerStates
                 expired.Add(producer.ProducerId);
             }
         }
-        if (expired is null) return;
+        if (expired is null)
+        {
+            return;
+        }
+
         lock (_lock)
         {
-            foreach (var producerId in expired) _producers.Remove(producerId);
+            foreach (var producerId in expired)
+            {
+                _producers.Remove(producerId);
+            }
         }
     }
 
     public void Clear(long endOffset)
     {
-        lock (_lock) _producers.Clear();
+        lock (_lock)
+        {
+            _producers.Clear();
+        }
+
         _ongoingTransactions.Clear();
         _unreplicatedTransactions.Clear();
         EndOffset = endOffset;
@@ -295,7 +360,10 @@ internal sealed class ProducerStates
             foreach (var producer in producers)
             {
                 _producers[producer.ProducerId] = producer;
-                if (producer.InTransaction) _ongoingTransactions[producer.TransactionFirstOffset] = long.MaxValue;
+                if (producer.InTransaction)
+                {
+                    _ongoingTransactions[producer.TransactionFirstOffset] = long.MaxValue;
+                }
             }
         }
     }
@@ -316,21 +384,31 @@ internal sealed class ProducerStates
 
     private static bool IsInSequence(ProducerState producer, in RecordBatchHeader header)
     {
-        if (header.ProducerEpoch != producer.Epoch) return header.BaseSequence == 0 || producer.Epoch == RecordBatchHeader.None;
+        if (header.ProducerEpoch != producer.Epoch)
+        {
+            return header.BaseSequence == 0 || producer.Epoch == RecordBatchHeader.None;
+        }
+
         var lastSequence = producer.LastBatch?.LastSequence ?? RecordBatchHeader.None;
         var wrapsAround = header.BaseSequence == 0 && lastSequence == int.MaxValue;
         return header.BaseSequence == lastSequence + 1L || wrapsAround;
     }
 
-    private CompletedTransaction? CompleteTransaction(ProducerState producer, in EndTransactionMarker marker, long offset)
+    private CompletedTransaction? CompleteTransaction(
+        ProducerState producer, in EndTransactionMarker marker, long offset)
     {
         producer.CoordinatorEpoch = marker.CoordinatorEpoch;
         producer.LastMarkerOffset = offset;
-        if (!producer.InTransaction) return null;
+        if (!producer.InTransaction)
+        {
+            return null;
+        }
+
         var firstOffset = producer.TransactionFirstOffset;
         producer.TransactionFirstOffset = RecordBatchHeader.None;
         _ongoingTransactions.Remove(firstOffset);
         _unreplicatedTransactions[firstOffset] = offset;
-        return new CompletedTransaction(producer.ProducerId, firstOffset, offset, marker.Type == ControlRecordType.Abort);
+        return new CompletedTransaction(
+            producer.ProducerId, firstOffset, offset, marker.Type == ControlRecordType.Abort);
     }
 }

@@ -1,7 +1,12 @@
 namespace Milena.Storage;
 
-/// <summary>Where recent reads of a segment have ended. Most reads continue there, and then need no index lookup. Thread-safe.</summary>
-/// <remarks>A truncation replaces the whole table. A read takes the table first, so that it never adds a removed position to the new one.</remarks>
+/// <summary>
+/// Where recent reads of a segment have ended. Most reads continue there, and then need no index lookup. Thread-safe.
+/// </summary>
+/// <remarks>
+/// A truncation replaces the whole table. A read takes the table first, so that it never adds a removed position to the
+/// new one.
+/// </remarks>
 internal sealed class ReadPositions(long baseOffset)
 {
     private const int SlotBits = 5;
@@ -25,7 +30,11 @@ internal sealed class ReadPositions(long baseOffset)
 
     public int? Find(long offset)
     {
-        if (_slots is not { } slots) return null;
+        if (_slots is not { } slots)
+        {
+            return null;
+        }
+
         var slot = Volatile.Read(ref slots[GetSlotIndex(offset)]);
         var relativeOffset = slot >>> PositionBits;
         var position = (int)slot;

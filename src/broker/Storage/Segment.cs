@@ -6,13 +6,15 @@ namespace Milena.Storage;
 
 /// <summary>A range of the log in one file, with its indexes.</summary>
 /// <remarks>
-/// One writer, any number of readers. The files stay readable, even after a rename, while the segment is held: by the log itself, or by a reader
-/// between <see cref="TryAcquire"/> and <see cref="Release"/>. The last holder closes the files, and deletes them if
-/// the segment is marked for deletion.
+/// One writer, any number of readers. The files stay readable, even after a rename, while the segment is held: by the
+/// log itself, or by a reader between <see cref="TryAcquire"/> and <see cref="Release"/>. The last holder closes the
+/// files, and deletes them if the segment is marked for deletion.
 /// </remarks>
 internal sealed class Segment
 {
-    /// <summary>How many wrong index entries in a row a lookup tries before it starts at the segment's beginning.</summary>
+    /// <summary>
+    /// How many wrong index entries in a row a lookup tries before it starts at the segment's beginning.
+    /// </summary>
     private const int MaxWrongEntries = 8;
 
     private readonly IDisk _disk;
@@ -59,7 +61,9 @@ internal sealed class Segment
     /// <summary>Last offset of the first batch with the largest timestamp.</summary>
     public long OffsetOfLargestTimestamp { get; private set; }
 
-    /// <summary>The maximum timestamp of the first batch, against which <c>segment.ms</c> is measured; null in an empty segment.</summary>
+    /// <summary>
+    /// The maximum timestamp of the first batch, against which <c>segment.ms</c> is measured; null in an empty segment.
+    /// </summary>
     public long? FirstTimestamp { get; private set; }
 
     /// <summary>A reader has met a fault, and the segment has not been checked since.</summary>
@@ -85,7 +89,10 @@ internal sealed class Segment
     {
         foreach (var range in Damage)
         {
-            if (range.From <= offset && offset < range.To) return true;
+            if (range.From <= offset && offset < range.To)
+            {
+                return true;
+            }
         }
         return false;
     }
@@ -118,18 +125,29 @@ internal sealed class Segment
 
     public void Publish(int size) => _size = size;
 
-    /// <summary>Asks the operating system to drop the bytes between two positions from the page cache. An empty range does nothing.</summary>
+    /// <summary>
+    /// Asks the operating system to drop the bytes between two positions from the page cache. An empty range does
+    /// nothing.
+    /// </summary>
     public void Evict(long from, long to)
     {
-        if (to > from) File.Evict(from, to - from);
+        if (to > from)
+        {
+            File.Evict(from, to - from);
+        }
     }
 
-    /// <summary>Removes any bytes that a failed write left after the end. If this fails too, the next recovery removes them.</summary>
+    /// <summary>
+    /// Removes any bytes that a failed write left after the end. If this fails too, the next recovery removes them.
+    /// </summary>
     public void CutToSize() => File.SetLength(_size);
 
     public void Preallocate(int bytes) => File.SetLength(bytes);
 
-    /// <summary>Reads the records' file. A file that was deleted reads as empty: that is damage to one log, and no failure of the disk.</summary>
+    /// <summary>
+    /// Reads the records' file. A file that was deleted reads as empty: that is damage to one log, and no failure of
+    /// the disk.
+    /// </summary>
     public int ReadIfPresent(int position, Span<byte> destination)
     {
         try
@@ -142,7 +160,10 @@ internal sealed class Segment
         }
     }
 
-    /// <summary>Finds a batch at or before an offset from which it is safe to scan: the index and the batch's own header agree on it.</summary>
+    /// <summary>
+    /// Finds a batch at or before an offset from which it is safe to scan: the index and the batch's own header agree
+    /// on it.
+    /// </summary>
     /// <returns>False if an index entry disagrees with its batch. The result is right then too.</returns>
     [SkipLocalsInit]
     public bool TryFindStart(long offset, int end, out int position, out long baseOffset)
@@ -150,7 +171,10 @@ internal sealed class Segment
         DamagedRange? precedingDamage = null;
         foreach (var range in Damage)
         {
-            if (range.To <= offset) precedingDamage = range;
+            if (range.To <= offset)
+            {
+                precedingDamage = range;
+            }
         }
         position = precedingDamage?.ResumePosition ?? 0;
         baseOffset = precedingDamage?.To ?? BaseOffset;
@@ -165,7 +189,10 @@ internal sealed class Segment
         for (var wrongEntries = 0; wrongEntries < MaxWrongEntries; wrongEntries++)
         {
             var isIndexValid = wrongEntries == 0;
-            if (precedingDamage is not null && entry.Offset < precedingDamage.To) return isIndexValid;
+            if (precedingDamage is not null && entry.Offset < precedingDamage.To)
+            {
+                return isIndexValid;
+            }
 
             var matchesBatch = TryReadHeader(entry.Position, end, out var header) && header.LastOffset == entry.Offset;
             if (matchesBatch && entry.Offset <= offset)
@@ -176,7 +203,11 @@ internal sealed class Segment
             }
 
             index--;
-            if (index < 0) return false;
+            if (index < 0)
+            {
+                return false;
+            }
+
             entry = Offsets.ReadEntry(index);
         }
 
@@ -199,7 +230,8 @@ internal sealed class Segment
 
     /// <summary>Finds the batch that holds <paramref name="offset"/>, or the first batch after it.</summary>
     /// <param name="position">
-    /// The batch's position. If there is no such batch: <paramref name="end"/>, or the earlier position at which invalid bytes begin.
+    /// The batch's position. If there is no such batch: <paramref name="end"/>, or the earlier position at which
+    /// invalid bytes begin.
     /// </param>
     /// <returns>False if there is no such batch before the position <paramref name="end"/>.</returns>
     [SkipLocalsInit]
@@ -210,7 +242,11 @@ internal sealed class Segment
         var scanner = new BatchScanner(File, Math.Clamp(position, 0, end), end, buffer);
         while (scanner.MoveNext())
         {
-            if (scanner.Header.LastOffset < offset) continue;
+            if (scanner.Header.LastOffset < offset)
+            {
+                continue;
+            }
+
             position = scanner.Position;
             header = scanner.Header;
             return true;
@@ -220,14 +256,19 @@ internal sealed class Segment
         return false;
     }
 
-    /// <summary>Restores the timestamps of an intact segment from the indexes and from the batches after the last index entry.</summary>
+    /// <summary>
+    /// Restores the timestamps of an intact segment from the indexes and from the batches after the last index entry.
+    /// </summary>
     /// <returns>The offset after the last batch; null if the file does not end with a whole batch.</returns>
     [SkipLocalsInit]
     public long? ReadTail()
     {
         ReadLargestTimestamp();
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        if (ReadFirstTimestamp() is { } earliest) FirstTimestamp = earliest;
+        if (ReadFirstTimestamp() is { } earliest)
+        {
+            FirstTimestamp = earliest;
+        }
 
         var nextOffset = BaseOffset;
         TryFindStart(long.MaxValue, _size, out var start, out _);
@@ -235,7 +276,11 @@ internal sealed class Segment
         while (scanner.MoveNext())
         {
             TrackTimestamp(scanner.Header.MaxTimestamp, scanner.Header.LastOffset);
-            if (scanner.Header.NextOffset <= nextOffset) return null;
+            if (scanner.Header.NextOffset <= nextOffset)
+            {
+                return null;
+            }
+
             nextOffset = scanner.Header.NextOffset;
         }
         return scanner.Damaged ? null : nextOffset;
@@ -289,13 +334,20 @@ internal sealed class Segment
         Offsets.File.Seal();
         Times.File.Seal();
         Transactions.File.Seal();
-        if (trim) CutToSize();
+        if (trim)
+        {
+            CutToSize();
+        }
     }
 
     /// <summary>Makes the segment's current content durable. May run concurrently with the writer.</summary>
     public void Sync()
     {
-        if (_size > 0 || _truncated) File.Sync();
+        if (_size > 0 || _truncated)
+        {
+            File.Sync();
+        }
+
         Offsets.File.Persist(sync: true);
         Times.File.Persist(sync: true);
         Transactions.File.Persist(sync: true);
@@ -318,7 +370,10 @@ internal sealed class Segment
         // Also drop a damaged range that reaches the new end, because the log's end must be readable.
         foreach (var range in Damage.Reverse())
         {
-            if (range.To >= offset) offset = Math.Min(offset, range.From);
+            if (range.To >= offset)
+            {
+                offset = Math.Min(offset, range.From);
+            }
         }
         var damaged = Damage.FirstOrDefault(range => range.From == offset);
         TryLocate(offset, damaged?.Position ?? size, out var position, out _);
@@ -352,36 +407,54 @@ internal sealed class Segment
         while (holders > 0)
         {
             var actualHolders = Interlocked.CompareExchange(ref _holders, holders + 1, holders);
-            if (actualHolders == holders) return true;
+            if (actualHolders == holders)
+            {
+                return true;
+            }
+
             holders = actualHolders;
         }
         return false;
     }
 
-    /// <summary>Calls <see cref="DropHold"/>, and <see cref="CloseAndDeleteIfMarked"/> if the caller was the last holder.</summary>
+    /// <summary>
+    /// Calls <see cref="DropHold"/>, and <see cref="CloseAndDeleteIfMarked"/> if the caller was the last holder.
+    /// </summary>
     public void Release()
     {
         var wasLastHold = DropHold();
-        if (wasLastHold) CloseAndDeleteIfMarked();
+        if (wasLastHold)
+        {
+            CloseAndDeleteIfMarked();
+        }
     }
 
-    /// <returns>True if the caller was the last holder, and must now call <see cref="CloseAndDeleteIfMarked"/>.</returns>
+    /// <returns>
+    /// True if the caller was the last holder, and must now call <see cref="CloseAndDeleteIfMarked"/>.
+    /// </returns>
     public bool DropHold() => Interlocked.Decrement(ref _holders) == 0;
 
     /// <summary>Closes the files, and deletes them if they are marked for deletion, which can be slow.</summary>
     public void CloseAndDeleteIfMarked()
     {
         CloseFiles();
-        if (!_markedForDeletion) return;
+        if (!_markedForDeletion)
+        {
+            return;
+        }
 
         // Delete only renamed files. If a rename has failed, the log was reopened, and may use that file again.
-        foreach (var path in FilePaths.Where(path => path.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal))) _disk.DeleteFile(path);
+        foreach (var path in FilePaths.Where(path => path.EndsWith(LogFiles.DeletedSuffix, StringComparison.Ordinal)))
+        {
+            _disk.DeleteFile(path);
+        }
     }
 
     public bool IsMarkedForDeletion => _markedForDeletion;
 
     /// <summary>
-    /// Called when the log closes. Remaining holders can no longer open the files, because their paths may soon belong to another log.
+    /// Called when the log closes. Remaining holders can no longer open the files, because their paths may soon belong
+    /// to another log.
     /// </summary>
     public void PreventReopen()
     {
@@ -397,7 +470,11 @@ internal sealed class Segment
         _markedForDeletion = true;
         var mark = LogFiles.DeletedSuffix;
         // Find a free name: an earlier segment with the same base offset may still wait for deletion, and have readers.
-        for (var i = 1; _disk.FileExists(GetFilePath(LogFiles.LogSuffix) + mark); i++) mark = $".{i}{LogFiles.DeletedSuffix}";
+        for (var i = 1; _disk.FileExists(GetFilePath(LogFiles.LogSuffix) + mark); i++)
+        {
+            mark = $".{i}{LogFiles.DeletedSuffix}";
+        }
+
         File.Rename(GetFilePath(LogFiles.LogSuffix) + mark);
         RenameIndexes(mark);
     }
@@ -414,7 +491,10 @@ internal sealed class Segment
     public void Discard()
     {
         CloseFiles();
-        foreach (var path in FilePaths) _disk.DeleteFile(path);
+        foreach (var path in FilePaths)
+        {
+            _disk.DeleteFile(path);
+        }
     }
 
     private void CloseFiles()
@@ -427,7 +507,11 @@ internal sealed class Segment
 
     private void TrackTimestamp(long timestamp, long lastOffset)
     {
-        if (timestamp <= _largestTimestamp) return;
+        if (timestamp <= _largestTimestamp)
+        {
+            return;
+        }
+
         OffsetOfLargestTimestamp = lastOffset;
         Volatile.Write(ref _largestTimestamp, timestamp);
     }

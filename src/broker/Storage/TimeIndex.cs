@@ -21,23 +21,38 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
 
     public bool TryOpen()
     {
-        if (!_entries.TryOpenSealed()) return false;
-        if (Count == 0) return true;
+        if (!_entries.TryOpenSealed())
+        {
+            return false;
+        }
+
+        if (Count == 0)
+        {
+            return true;
+        }
+
         var (timestamp, offset) = ReadEntry(Count - 1);
-        if (offset < baseOffset) return false;
+        if (offset < baseOffset)
+        {
+            return false;
+        }
 
         return Count == 1 || ReadEntry(0).Timestamp < timestamp;
     }
 
     /// <summary>
-    /// Appends an entry only if its timestamp is later than the last entry's and its offset is not lower, so that both fields ascend.
+    /// Appends an entry only if its timestamp is later than the last entry's and its offset is not lower, so that both
+    /// fields ascend.
     /// </summary>
     public void MaybeAppend(long timestamp, long offset)
     {
         if (Count > 0)
         {
             var last = ReadEntry(Count - 1);
-            if (timestamp <= last.Timestamp || offset < last.Offset) return;
+            if (timestamp <= last.Timestamp || offset < last.Offset)
+            {
+                return;
+            }
         }
         else if (timestamp < 0)
         {
@@ -56,7 +71,9 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         return ParseEntry(entry);
     }
 
-    /// <summary>The last entry, which is a sealed segment's largest timestamp; (-1, base offset) when there is none.</summary>
+    /// <summary>
+    /// The last entry, which is a sealed segment's largest timestamp; (-1, base offset) when there is none.
+    /// </summary>
     public (long Timestamp, long Offset) Last
     {
         get
@@ -66,7 +83,10 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         }
     }
 
-    /// <summary>The entry from which to look for the first timestamp of at least <paramref name="timestamp"/>; null for the start.</summary>
+    /// <summary>
+    /// The entry from which to look for the first timestamp of at least <paramref name="timestamp"/>; null for the
+    /// start.
+    /// </summary>
     public (long Timestamp, long Offset)? Floor(long timestamp)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
@@ -84,8 +104,14 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (ReadEntry(middle).Offset < offset) low = middle + 1;
-            else high = middle;
+            if (ReadEntry(middle).Offset < offset)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
         _entries.Truncate(low);
     }

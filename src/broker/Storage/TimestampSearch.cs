@@ -5,7 +5,8 @@ using Milena.Platform;
 namespace Milena.Storage;
 
 /// <summary>Finds the records of a log by their timestamps. Lock-free and thread-safe.</summary>
-internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, DamageDetector damage)
+internal sealed class TimestampSearch(
+    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, DamageDetector damage)
 {
     private const int ReadAheadBytes = 1 << 14;
 
@@ -15,14 +16,24 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         var startOffset = offsets.Start;
         foreach (var segment in segments.All)
         {
-            if (segment.BaseOffset >= maxOffsetExclusive) break;
+            if (segment.BaseOffset >= maxOffsetExclusive)
+            {
+                break;
+            }
 
             var mayHoldRecord = segment.LargestTimestamp >= timestampMs || !segment.Damage.IsEmpty;
-            if (!mayHoldRecord || !segment.TryAcquire()) continue;
+            if (!mayHoldRecord || !segment.TryAcquire())
+            {
+                continue;
+            }
+
             try
             {
                 var found = FindInVerifiedBatches(segment, startOffset, timestampMs);
-                if (found.IsFound) return found.Offset < maxOffsetExclusive ? found : TimestampOffset.None;
+                if (found.IsFound)
+                {
+                    return found.Offset < maxOffsetExclusive ? found : TimestampOffset.None;
+                }
             }
             finally
             {
@@ -37,16 +48,27 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
     {
         var startOffset = offsets.Start;
         var latest = TimestampOffset.None;
-        // The first segment in this order has the record, unless that record is below the log start offset. Then continue until no remaining segment
-        // can have a larger timestamp.
+        // The first segment in this order has the record, unless that record is below the log start offset. Then
+        // continue until no remaining segment can have a larger timestamp.
         foreach (var segment in segments.All.OrderByDescending(segment => segment.LargestTimestamp))
         {
-            if (segment.LargestTimestamp <= latest.TimestampMs) break;
-            if (!segment.TryAcquire()) continue;
+            if (segment.LargestTimestamp <= latest.TimestampMs)
+            {
+                break;
+            }
+
+            if (!segment.TryAcquire())
+            {
+                continue;
+            }
+
             try
             {
                 var found = FindMaxTimestampInSegment(segment, startOffset);
-                if (found.TimestampMs > latest.TimestampMs) latest = found;
+                if (found.TimestampMs > latest.TimestampMs)
+                {
+                    latest = found;
+                }
             }
             finally
             {
@@ -56,20 +78,37 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         return latest;
     });
 
-    /// <returns>The offset of a damaged batch if the search meets one: the record may be there, and the client's fetch then gets the error.</returns>
+    /// <returns>
+    /// The offset of a damaged batch if the search meets one: the record may be there, and the client's fetch then gets
+    /// the error.
+    /// </returns>
     private TimestampOffset FindInVerifiedBatches(Segment segment, long fromOffset, long timestampMs)
     {
-        if (segments.GetBounds(segment) is not { } bounds) return ScanForTimestamp(segment, fromOffset, timestampMs, segment.BaseOffset);
+        if (segments.GetBounds(segment) is not { } bounds)
+        {
+            return ScanForTimestamp(segment, fromOffset, timestampMs, segment.BaseOffset);
+        }
 
         var searchStartOffset = FindSearchStartOffset(bounds, timestampMs);
         using var reader = new BatchReader(bounds, epochs, ReadAheadBytes);
         reader.Seek(Math.Max(searchStartOffset, fromOffset));
         while (reader.MoveNext())
         {
-            if (!MayHoldRecord(reader.Header, fromOffset, timestampMs)) continue;
-            if (FindInBatch(reader.Batch, reader.Header, fromOffset, timestampMs) is { IsFound: true } found) return found;
+            if (!MayHoldRecord(reader.Header, fromOffset, timestampMs))
+            {
+                continue;
+            }
+
+            if (FindInBatch(reader.Batch, reader.Header, fromOffset, timestampMs) is { IsFound: true } found)
+            {
+                return found;
+            }
         }
-        if (reader.Fault is null) return TimestampOffset.None;
+        if (reader.Fault is null)
+        {
+            return TimestampOffset.None;
+        }
+
         damage.MarkSuspectIfDamageIsNew(segment, reader);
         var offset = Math.Max(reader.NextOffset, fromOffset);
         return new TimestampOffset(timestampMs, offset, epochs.EpochOf(offset) ?? -1);
@@ -101,7 +140,8 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
     private static bool MayHoldRecord(in RecordBatchHeader header, long fromOffset, long timestampMs) =>
         header.RecordCount != 0 && header.MaxTimestamp >= timestampMs && header.LastOffset >= fromOffset;
 
-    // Skips batches by the maximum timestamp in their header. Only a batch that may hold the record is read and decompressed.
+    // Skips batches by the maximum timestamp in their header. Only a batch that may hold the record is read and
+    // decompressed.
     [SkipLocalsInit]
     private static TimestampOffset ScanForTimestamp(Segment segment, long fromOffset, long timestampMs, long startAt)
     {
@@ -111,24 +151,36 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         var scanner = new BatchScanner(segment.File, Math.Min(position, end), end, buffer);
         while (scanner.MoveNext())
         {
-            if (!MayHoldRecord(scanner.Header, fromOffset, timestampMs)) continue;
+            if (!MayHoldRecord(scanner.Header, fromOffset, timestampMs))
+            {
+                continue;
+            }
 
-            var found = ReadAndSearchBatch(FindFirstRecord, segment, scanner.Header, scanner.Position, fromOffset, timestampMs);
-            if (found.IsFound) return found;
+            var found = ReadAndSearchBatch(
+                FindFirstRecord, segment, scanner.Header, scanner.Position, fromOffset, timestampMs);
+            if (found.IsFound)
+            {
+                return found;
+            }
         }
         return TimestampOffset.None;
     }
 
     private static TimestampOffset FindMaxTimestampInSegment(Segment segment, long fromOffset)
     {
-        if (segment.OffsetOfLargestTimestamp < fromOffset) return ScanForMaxTimestamp(segment, fromOffset);
-        // This search can fail in two cases. The index has the batch's last offset, but the record may be earlier in the batch and below the log
-        // start offset. Or the batch is indexed but not yet visible to readers.
+        if (segment.OffsetOfLargestTimestamp < fromOffset)
+        {
+            return ScanForMaxTimestamp(segment, fromOffset);
+        }
+
+        // This search can fail in two cases. The index has the batch's last offset, but the record may be earlier in
+        // the batch and below the log start offset. Or the batch is indexed but not yet visible to readers.
         var found = ScanForTimestamp(segment, fromOffset, segment.LargestTimestamp, segment.OffsetOfLargestTimestamp);
         return found.IsFound ? found : ScanForMaxTimestamp(segment, fromOffset);
     }
 
-    // Reads every batch header from the log start offset on, because the time index holds only timestamps that exceed all earlier ones.
+    // Reads every batch header from the log start offset on, because the time index holds only timestamps that exceed
+    // all earlier ones.
     [SkipLocalsInit]
     private static TimestampOffset ScanForMaxTimestamp(Segment segment, long fromOffset)
     {
@@ -143,10 +195,16 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             var header = scanner.Header;
 
             // Compaction leaves empty batches that keep their old timestamp.
-            if (header.LastOffset < fromOffset || header.RecordCount == 0) continue;
+            if (header.LastOffset < fromOffset || header.RecordCount == 0)
+            {
+                continue;
+            }
 
             var maxTimestampSoFar = latestBatch?.Header.MaxTimestamp ?? latest.TimestampMs;
-            if (header.MaxTimestamp <= maxTimestampSoFar) continue;
+            if (header.MaxTimestamp <= maxTimestampSoFar)
+            {
+                continue;
+            }
 
             if (header.BaseOffset >= fromOffset)
             {
@@ -156,7 +214,8 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             {
                 // The log starts inside this batch. The header's timestamp may belong to a record below the start, so
                 // read the records.
-                latest = ReadAndSearchBatch(FindLatestRecord, segment, header, scanner.Position, fromOffset, header.MaxTimestamp);
+                latest = ReadAndSearchBatch(
+                    FindLatestRecord, segment, header, scanner.Position, fromOffset, header.MaxTimestamp);
             }
         }
 
@@ -165,16 +224,27 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             return latest;
         }
 
-        return ReadAndSearchBatch(FindFirstRecord, segment, found.Header, found.Position, fromOffset, found.Header.MaxTimestamp);
+        return ReadAndSearchBatch(
+            FindFirstRecord, segment, found.Header, found.Position, fromOffset, found.Header.MaxTimestamp);
     }
 
-    private delegate TimestampOffset RecordChoice(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs);
+    private delegate TimestampOffset RecordChoice(
+        ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs);
 
     private static TimestampOffset ReadAndSearchBatch(
-        RecordChoice findRecord, Segment segment, in RecordBatchHeader header, int position, long fromOffset, long timestampMs)
+        RecordChoice findRecord,
+        Segment segment,
+        in RecordBatchHeader header,
+        int position,
+        long fromOffset,
+        long timestampMs)
     {
         // All records of such a batch have the append time, so the batch need not be read.
-        if (header.TimestampType == TimestampType.LogAppendTime) return SearchBatch(findRecord, [], header, fromOffset, timestampMs);
+        if (header.TimestampType == TimestampType.LogAppendTime)
+        {
+            return SearchBatch(findRecord, [], header, fromOffset, timestampMs);
+        }
+
         var bytes = BytePool.Rent(header.SizeInBytes);
         try
         {
@@ -193,36 +263,55 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         }
     }
 
-    public static TimestampOffset FindInBatch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
+    public static TimestampOffset FindInBatch(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
         SearchBatch(FindFirstRecord, batch, header, fromOffset, timestampMs);
 
     private static TimestampOffset SearchBatch(
-        RecordChoice findRecord, ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs)
+        RecordChoice findRecord,
+        ReadOnlySpan<byte> batch,
+        in RecordBatchHeader header,
+        long fromOffset,
+        long timestampMs)
     {
         if (header.TimestampType == TimestampType.LogAppendTime)
         {
-            return new TimestampOffset(header.MaxTimestamp, Math.Max(fromOffset, header.BaseOffset), header.LeaderEpoch);
+            return new TimestampOffset(
+                header.MaxTimestamp, Math.Max(fromOffset, header.BaseOffset), header.LeaderEpoch);
         }
         var records = batch[RecordBatchHeader.Size..];
-        if (header.Codec == CompressionCodec.None) return findRecord(records, header, fromOffset, timestampMs);
+        if (header.Codec == CompressionCodec.None)
+        {
+            return findRecord(records, header, fromOffset, timestampMs);
+        }
+
         var bound = Compression.DecompressedBound(records.Length);
-        if (!Compression.TryDecompress(header.Codec, records, bound, out var unpacked, out _)) return TimestampOffset.None;
+        if (!Compression.TryDecompress(header.Codec, records, bound, out var unpacked, out _))
+        {
+            return TimestampOffset.None;
+        }
+
         using (unpacked) return findRecord(unpacked!.Span, header, fromOffset, timestampMs);
     }
 
-    private static TimestampOffset FindFirstRecord(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs)
+    private static TimestampOffset FindFirstRecord(
+        ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs)
     {
         var reader = new RecordReader(records);
         while (reader.TryRead(out var record))
         {
             var timestamp = header.BaseTimestamp + record.TimestampDelta;
             var offset = header.BaseOffset + record.OffsetDelta;
-            if (timestamp >= timestampMs && offset >= fromOffset) return new TimestampOffset(timestamp, offset, header.LeaderEpoch);
+            if (timestamp >= timestampMs && offset >= fromOffset)
+            {
+                return new TimestampOffset(timestamp, offset, header.LeaderEpoch);
+            }
         }
         return TimestampOffset.None;
     }
 
-    private static TimestampOffset FindLatestRecord(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long maxTimestampMs)
+    private static TimestampOffset FindLatestRecord(
+        ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long maxTimestampMs)
     {
         var latest = TimestampOffset.None;
         var reader = new RecordReader(records);
@@ -230,7 +319,10 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         {
             var timestamp = header.BaseTimestamp + record.TimestampDelta;
             var offset = header.BaseOffset + record.OffsetDelta;
-            if (timestamp > latest.TimestampMs && offset >= fromOffset) latest = new TimestampOffset(timestamp, offset, header.LeaderEpoch);
+            if (timestamp > latest.TimestampMs && offset >= fromOffset)
+            {
+                latest = new TimestampOffset(timestamp, offset, header.LeaderEpoch);
+            }
         }
         return latest;
     }

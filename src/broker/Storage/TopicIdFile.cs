@@ -5,11 +5,15 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>The file <c>topic-ids</c> of a log directory: for each topic name, the id with which a log of that name was last created.</summary>
+/// <summary>
+/// The file <c>topic-ids</c> of a log directory: for each topic name, the id with which a log of that name was last
+/// created.
+/// </summary>
 /// <remarks>
-/// A new log syncs its <c>partition.metadata</c> only with its first flush. A power cut before that can leave records without an id, and a later
-/// topic with the same name would take them. This file supplies the id, for one sync per topic. Lines are "name id crc32c", and are appended; the
-/// last intact line of a name counts. Kafka and earlier versions ignore the file. Thread-safe.
+/// A new log syncs its <c>partition.metadata</c> only with its first flush. A power cut before that can leave records
+/// without an id, and a later topic with the same name would take them. This file supplies the id, for one sync per
+/// topic. Lines are "name id crc32c", and are appended; the last intact line of a name counts. Kafka and earlier
+/// versions ignore the file. Thread-safe.
 /// </remarks>
 /// <param name="logs">The logs that the directory holds.</param>
 internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDictionary<TopicPartition, Log> logs)
@@ -25,7 +29,10 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     private readonly ConcurrentQueue<(string Topic, Guid Id)> _queued = new();
     private int _lineCount;
 
-    /// <summary>False until this process has replaced the file, whose end may be torn or not durable, and again after a failed write.</summary>
+    /// <summary>
+    /// False until this process has replaced the file, whose end may be torn or not durable, and again after a failed
+    /// write.
+    /// </summary>
     private bool _mayAppend;
 
     /// <summary>Reads the file, and writes the id of each loaded log that was in use and has lost its own.</summary>
@@ -33,42 +40,68 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     {
         lock (_writeLock)
         {
-            if (!disk.FileExists(_path)) return;
+            if (!disk.FileExists(_path))
+            {
+                return;
+            }
+
             foreach (var line in Encoding.UTF8.GetString(disk.ReadAll(_path)).Split('\n'))
             {
-                if (line.Split(' ') is not [var topic, var idText, _] || !Uuid.TryParse(idText, out var id)) continue;
+                if (line.Split(' ') is not [var topic, var idText, _] || !Uuid.TryParse(idText, out var id))
+                {
+                    continue;
+                }
 
                 var hasValidChecksum = FormatLine(topic, id) == line + '\n';
-                if (hasValidChecksum) _ids[topic] = id;
+                if (hasValidChecksum)
+                {
+                    _ids[topic] = id;
+                }
             }
             foreach (var (partition, log) in logs)
             {
                 // An unused log may be newer than the line of its name.
                 var wasUsed = log.LogEndOffset > 0 || log.LeaderEpochs.Latest is not null;
-                if (log.TopicId is null && wasUsed && _ids.TryGetValue(partition.Topic, out var id)) log.WriteTopicId(id);
+                if (log.TopicId is null && wasUsed && _ids.TryGetValue(partition.Topic, out var id))
+                {
+                    log.WriteTopicId(id);
+                }
             }
             RemoveOutdatedIds();
         }
     }
 
-    /// <summary>Completes a <see cref="Record"/> that the last process may have begun: its log has an id, which may be durable nowhere.</summary>
+    /// <summary>
+    /// Completes a <see cref="Record"/> that the last process may have begun: its log has an id, which may be durable
+    /// nowhere.
+    /// </summary>
     public void SyncInterrupted()
     {
         lock (_writeLock)
         {
             foreach (var (partition, log) in logs)
             {
-                if (log is not { LogEndOffset: 0, TopicId: { } id } || IsRecorded((partition.Topic, id))) continue;
+                if (log is not { LogEndOffset: 0, TopicId: { } id } || IsRecorded((partition.Topic, id)))
+                {
+                    continue;
+                }
+
                 PartitionMetadata.Sync(disk, log.Folder);
                 disk.SyncFolder(log.Folder);
             }
-            if (!disk.FileExists(_path)) return;
+            if (!disk.FileExists(_path))
+            {
+                return;
+            }
+
             using var file = disk.Open(_path, FileOpenMode.Existing);
             file.Sync();
         }
     }
 
-    /// <summary>Makes the id durable. Call it after the log's own file is written, and before the log is used.</summary>
+    /// <summary>
+    /// Makes the id durable. Call it after the log's own file is written, and before the log is used.
+    /// </summary>
     public void Record(string topic, Guid id)
     {
         // Topics that are created during a sync share the next one.
@@ -76,9 +109,16 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
         lock (_writeLock)
         {
             var entries = new List<(string Topic, Guid Id)>();
-            while (_queued.TryDequeue(out var queued)) entries.Add(queued);
+            while (_queued.TryDequeue(out var queued))
+            {
+                entries.Add(queued);
+            }
+
             entries.Add((topic, id));
-            if (!_mayAppend || !entries.TrueForAll(IsRecorded)) WriteEntries(entries);
+            if (!_mayAppend || !entries.TrueForAll(IsRecorded))
+            {
+                WriteEntries(entries);
+            }
         }
     }
 
@@ -98,7 +138,10 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
                 isOutdated |= _ids.Remove(topicLogs.Key);
             }
         }
-        if (isOutdated) RewriteFile();
+        if (isOutdated)
+        {
+            RewriteFile();
+        }
     }
 
     private void WriteEntries(List<(string Topic, Guid Id)> entries)
@@ -108,16 +151,28 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
         var lines = new List<string>();
         foreach (var (topic, id) in entries.Where(entry => !IsRecorded(entry)))
         {
-            if (_ids.ContainsKey(topic)) SyncPartitionMetadata(topic);
+            if (_ids.ContainsKey(topic))
+            {
+                SyncPartitionMetadata(topic);
+            }
+
             _ids[topic] = id;
             lines.Add(FormatLine(topic, id));
         }
-        if (appends) AppendLines(lines);
-        else RewriteFile();
+        if (appends)
+        {
+            AppendLines(lines);
+        }
+        else
+        {
+            RewriteFile();
+        }
+
         _mayAppend = true;
     }
 
-    private bool IsRecorded((string Topic, Guid Id) entry) => _ids.TryGetValue(entry.Topic, out var id) && id == entry.Id;
+    private bool IsRecorded((string Topic, Guid Id) entry) =>
+        _ids.TryGetValue(entry.Topic, out var id) && id == entry.Id;
 
     private static string FormatLine(string topic, Guid id)
     {
@@ -135,23 +190,37 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
 
     private void RewriteFile()
     {
-        var topicsOnDisk = FolderScan.Take(disk, directory).Partitions.Keys.Select(partition => partition.Topic).ToList();
+        var topicsOnDisk = FolderScan.Take(disk, directory).Partitions.Keys.Select(partition => partition.Topic)
+            .ToList();
         // A folder that was just renamed for deletion must not return once its line is gone.
         disk.SyncFolder(directory);
-        foreach (var topic in _ids.Keys.Except(topicsOnDisk).ToList()) _ids.Remove(topic);
+        foreach (var topic in _ids.Keys.Except(topicsOnDisk).ToList())
+        {
+            _ids.Remove(topic);
+        }
 
         var content = string.Concat(_ids.Select(entry => FormatLine(entry.Key, entry.Value)));
         disk.Replace(_path, Encoding.UTF8.GetBytes(content), sync: true);
         _lineCount = _ids.Count;
     }
 
-    /// <summary>Folders of the earlier topic may still wait for their deletion, and can no longer rely on this file.</summary>
+    /// <summary>
+    /// Folders of the earlier topic may still wait for their deletion, and can no longer rely on this file.
+    /// </summary>
     private void SyncPartitionMetadata(string topic)
     {
         foreach (var folder in disk.Folders(directory))
         {
-            if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out var isFuture)) continue;
-            if (isFuture || partition.Topic != topic) continue;
+            if (!LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out var isFuture))
+            {
+                continue;
+            }
+
+            if (isFuture || partition.Topic != topic)
+            {
+                continue;
+            }
+
             var earlierLog = logs.GetValueOrDefault(partition);
             try
             {

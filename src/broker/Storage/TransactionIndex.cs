@@ -7,8 +7,11 @@ namespace Milena.Storage;
 
 /// <summary>A transaction whose records a READ_COMMITTED reader has to skip.</summary>
 /// <param name="LastOffset">The offset of its ABORT marker.</param>
-/// <param name="LastStableOffset">The last stable offset when the marker was written: no other transaction was open below it.</param>
-public readonly record struct AbortedTransaction(long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
+/// <param name="LastStableOffset">
+/// The last stable offset when the marker was written: no other transaction was open below it.
+/// </param>
+public readonly record struct AbortedTransaction(
+    long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
 
 /// <summary>The aborted transactions whose marker lies in one segment, in the order of the markers.</summary>
 /// <remarks>
@@ -30,7 +33,8 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     private const int EntriesPerRead = 64;
     private const int MinChecksumCapacity = 8;
     private const short Version = 0;
-    private readonly IndexFile _entries = new(disk, path, EntryBytes, keyBytes: sizeof(long), keyAt: LastOffsetAt, mayBeMissing: true);
+    private readonly IndexFile _entries =
+        new(disk, path, EntryBytes, keyBytes: sizeof(long), keyAt: LastOffsetAt, mayBeMissing: true);
 
     // An element is written before its entry is counted.
     private volatile uint[] _checksums = [];
@@ -50,7 +54,10 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         }
     }
 
-    /// <summary>A checksum of all entries. For a damaged index it matches no file, so that the damage is known after the next start too.</summary>
+    /// <summary>
+    /// A checksum of all entries. For a damaged index it matches no file, so that the damage is known after the next
+    /// start too.
+    /// </summary>
     public uint Checksum
     {
         get
@@ -65,13 +72,21 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     /// <summary>False if the file is damaged and must be rebuilt.</summary>
     public bool TryOpen()
     {
-        if (!disk.FileExists(_entries.Path)) return true;
+        if (!disk.FileExists(_entries.Path))
+        {
+            return true;
+        }
+
         var hasWholeEntries = _entries.TryOpenSealed();
         _checksums = [.. _entries.Entries(Crc32C.Compute)];
         long previousOffset = -1;
         foreach (var (version, offset) in _entries.Entries(ParseVersionAndLastOffset))
         {
-            if (version != Version || offset <= previousOffset) return false;
+            if (version != Version || offset <= previousOffset)
+            {
+                return false;
+            }
+
             previousOffset = offset;
         }
         return hasWholeEntries;
@@ -96,7 +111,11 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         BinaryPrimitives.WriteInt64BigEndian(entry[26..], aborted.LastStableOffset);
         var count = _entries.Count;
         var checksums = _checksums;
-        if (count >= checksums.Length) Array.Resize(ref checksums, Math.Max(MinChecksumCapacity, 2 * count));
+        if (count >= checksums.Length)
+        {
+            Array.Resize(ref checksums, Math.Max(MinChecksumCapacity, 2 * count));
+        }
+
         checksums[count] = Crc32C.Compute(entry);
         _checksums = checksums;
         _entries.Append(entry);
@@ -104,28 +123,57 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 
     /// <summary>Adds the transactions that a reader of these offsets has to skip to <paramref name="found"/>.</summary>
     /// <returns>False if later segments cannot hold more such transactions.</returns>
-    /// <exception cref="InvalidDataException">An entry is damaged, or a concurrent truncation has removed it.</exception>
+    /// <exception cref="InvalidDataException">
+    /// An entry is damaged, or a concurrent truncation has removed it.
+    /// </exception>
     public bool Find(long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
     {
-        if (_isDamaged) throw CreateDamageException();
-        if (_entries.Count == 0) return true;
+        if (_isDamaged)
+        {
+            throw CreateDamageException();
+        }
+
+        if (_entries.Count == 0)
+        {
+            return true;
+        }
+
         Span<byte> entries = stackalloc byte[EntriesPerRead * EntryBytes];
         // Begin with the last entry below the range: if that one is intact, damage elsewhere has not misled the search.
         var index = Math.Max(0, _entries.Floor(fromOffset - 1, entries[..EntryBytes]));
         while (true)
         {
             var entriesRead = _entries.Read(index, entries);
-            if (entriesRead <= 0) return true;
+            if (entriesRead <= 0)
+            {
+                return true;
+            }
 
             for (var i = 0; i < entriesRead; i++)
             {
                 var entry = entries.Slice(i * EntryBytes, EntryBytes);
-                if (!IsIntact(index + i, Crc32C.Compute(entry))) throw CreateDamageException();
+                if (!IsIntact(index + i, Crc32C.Compute(entry)))
+                {
+                    throw CreateDamageException();
+                }
+
                 var aborted = ParseEntry(entry);
-                if (aborted.LastOffset < fromOffset) continue;
-                if (aborted.FirstOffset < toExclusive) found.Add(aborted);
-                // No transaction was open below this last stable offset, so those with later markers begin above the range.
-                if (aborted.LastStableOffset >= toExclusive) return false;
+                if (aborted.LastOffset < fromOffset)
+                {
+                    continue;
+                }
+
+                if (aborted.FirstOffset < toExclusive)
+                {
+                    found.Add(aborted);
+                }
+
+                // No transaction was open below this last stable offset, so those with later markers begin above the
+                // range.
+                if (aborted.LastStableOffset >= toExclusive)
+                {
+                    return false;
+                }
             }
 
             index += entriesRead;

@@ -27,9 +27,17 @@ internal sealed class BusyPolling(Epoll epoll)
 
         // An event that is there already says nothing about whether polling pays.
         var count = epoll.Wait(blocks: false);
-        if (count > 0) return count;
+        if (count > 0)
+        {
+            return count;
+        }
+
         var startedAt = Stopwatch.GetTimestamp();
-        while (count == 0 && Stopwatch.GetElapsedTime(startedAt) < Timeout) count = epoll.Wait(blocks: false);
+        while (count == 0 && Stopwatch.GetElapsedTime(startedAt) < Timeout)
+        {
+            count = epoll.Wait(blocks: false);
+        }
+
         if (count > 0)
         {
             _backoffWaits /= 2;

@@ -4,7 +4,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Threading;
 
-/// <summary>Reads a file from the page cache only, and never waits for the disk. Reads nothing on systems that cannot do this.</summary>
+/// <summary>
+/// Reads a file from the page cache only, and never waits for the disk. Reads nothing on systems that cannot do this.
+/// </summary>
 public static unsafe partial class CachedFile
 {
     /// <summary>The flag RWF_NOWAIT of preadv2.</summary>
@@ -17,8 +19,11 @@ public static unsafe partial class CachedFile
 
     private static readonly bool IsAvailable = HasPreadv2();
 
-    /// <returns>Bytes read. Fewer than requested, perhaps 0, if the rest is not cached or is past the file's end.</returns>
-    public static int Read(SafeFileHandle file, long position, Span<byte> destination) => Read(file, position, destination, out _);
+    /// <returns>
+    /// Bytes read. Fewer than requested, perhaps 0, if the rest is not cached or is past the file's end.
+    /// </returns>
+    public static int Read(SafeFileHandle file, long position, Span<byte> destination) =>
+        Read(file, position, destination, out _);
 
     /// <inheritdoc cref="Read(SafeFileHandle, long, Span{byte})"/>
     /// <param name="needsDisk">The first byte is known not to be cached. Some file systems cannot tell.</param>

@@ -4,7 +4,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Threading;
 
-/// <summary>An edge-triggered epoll(7) instance that lives as long as the process. One thread at a time waits on it.</summary>
+/// <summary>
+/// An edge-triggered epoll(7) instance that lives as long as the process. One thread at a time waits on it.
+/// </summary>
 internal sealed partial class Epoll
 {
     public const uint Readable = 0x1;
@@ -19,7 +21,9 @@ internal sealed partial class Epoll
     private const int Interrupted = 4;
     private const int MaxEvents = 256;
 
-    /// <summary><c>struct epoll_event</c> has 4 bytes of flags first and 8 bytes of data last. It is packed only on x64.</summary>
+    /// <summary>
+    /// <c>struct epoll_event</c> has 4 bytes of flags first and 8 bytes of data last. It is packed only on x64.
+    /// </summary>
     private static readonly int EventBytes = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 12 : 16;
 
     private readonly SafeFileHandle _instance = WrapDescriptor(Create(CloseOnExec));
@@ -70,7 +74,8 @@ internal sealed partial class Epoll
     {
         if (result < 0)
         {
-            throw new SocketException((int)SocketError.SocketError, $"epoll failed: {Marshal.GetLastPInvokeErrorMessage()}");
+            throw new SocketException(
+                (int)SocketError.SocketError, $"epoll failed: {Marshal.GetLastPInvokeErrorMessage()}");
         }
 
         return result;
@@ -80,7 +85,8 @@ internal sealed partial class Epoll
     private static partial int Create(int flags);
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    private static partial int Control(SafeHandle instance, int operation, SafeHandle descriptor, ReadOnlySpan<byte> entry);
+    private static partial int Control(
+        SafeHandle instance, int operation, SafeHandle descriptor, ReadOnlySpan<byte> entry);
 
     [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
     private static partial int WaitForEvents(SafeHandle instance, Span<byte> events, int maxEvents, int timeoutMs);

@@ -4,7 +4,10 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Threading;
 
-/// <summary>Waits for socket events, and runs the work that follows from them in FIFO order, without waking another thread. Thread-safe.</summary>
+/// <summary>
+/// Waits for socket events, and runs the work that follows from them in FIFO order, without waking another thread.
+/// Thread-safe.
+/// </summary>
 public sealed class EventLoop : SynchronizationContext
 {
     /// <summary>Keeps work that queues more work from starving the sockets.</summary>
@@ -56,7 +59,10 @@ public sealed class EventLoop : SynchronizationContext
     {
         var turn = _turnOfThread;
         var ownsLoop = turn.Loop is not null && turn.Loop.CurrentTurn == turn;
-        if (ownsLoop && LoopThreads.HasCapacity) LoopThreads.Offer(turn);
+        if (ownsLoop && LoopThreads.HasCapacity)
+        {
+            LoopThreads.Offer(turn);
+        }
     }
 
     /// <summary>Starts an asynchronous method on this loop. It continues there after each <c>await</c>.</summary>
@@ -81,7 +87,8 @@ public sealed class EventLoop : SynchronizationContext
     /// <exception cref="System.Net.Sockets.SocketException">The system can watch no more sockets.</exception>
     internal SocketWatch Watch(SafeHandle socket)
     {
-        // Events carry an id and not the descriptor, which the next socket may have by the time that an event is handled.
+        // Events carry an id and not the descriptor, which the next socket may have by the time that an event is
+        // handled.
         var id = Interlocked.Increment(ref _lastWatchId);
         var watch = new SocketWatch(() => _watches.TryRemove(id, out _));
         _watches[id] = watch;
@@ -136,14 +143,22 @@ public sealed class EventLoop : SynchronizationContext
     private void Enqueue(in WorkItem item)
     {
         _work.Enqueue(item);
-        if (!Volatile.Read(ref _isPolling)) return;
+        if (!Volatile.Read(ref _isPolling))
+        {
+            return;
+        }
+
         var wasPolling = Interlocked.Exchange(ref _isPolling, false);
-        if (wasPolling) _epoll.Wake();
+        if (wasPolling)
+        {
+            _epoll.Wake();
+        }
     }
 
     private void PollSockets()
     {
-        // The flag is set before the queue is checked, and Enqueue does the reverse. Both have a fence in between, so one sees the other.
+        // The flag is set before the queue is checked, and Enqueue does the reverse. Both have a fence in between, so
+        // one sees the other.
         Interlocked.Exchange(ref _isPolling, true);
         var count = _work.IsEmpty ? _polling.Wait() : _epoll.Wait(blocks: false);
         Volatile.Write(ref _isPolling, false);

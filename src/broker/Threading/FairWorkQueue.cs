@@ -2,10 +2,13 @@ using System.Collections.Concurrent;
 
 namespace Milena.Threading;
 
-/// <summary>Passes work to a thread pool in order, and keeps all but a few waiting items out of the pool's own queue. Thread-safe.</summary>
+/// <summary>
+/// Passes work to a thread pool in order, and keeps all but a few waiting items out of the pool's own queue.
+/// Thread-safe.
+/// </summary>
 /// <remarks>
-/// One failover wakes tens of thousands of replicas. Heartbeats of the quorum use the same pool, and would time out behind them. Running items do not
-/// count against the limit, so those that block hold up no others.
+/// One failover wakes tens of thousands of replicas. Heartbeats of the quorum use the same pool, and would time out
+/// behind them. Running items do not count against the limit, so those that block hold up no others.
 /// </remarks>
 public sealed class FairWorkQueue(Action<IThreadPoolWorkItem> queueInPool) : IThreadPoolWorkItem
 {
@@ -18,15 +21,24 @@ public sealed class FairWorkQueue(Action<IThreadPoolWorkItem> queueInPool) : ITh
     {
         _work.Enqueue(work);
         var waitingCount = Interlocked.Increment(ref _waitingCount);
-        if (waitingCount <= MaxInPool) queueInPool(this);
+        if (waitingCount <= MaxInPool)
+        {
+            queueInPool(this);
+        }
     }
 
     void IThreadPoolWorkItem.Execute()
     {
         // Pass this place in the pool's queue on to an item that has none, before running work that may block.
         var waitingCount = Interlocked.Decrement(ref _waitingCount);
-        if (waitingCount >= MaxInPool) queueInPool(this);
+        if (waitingCount >= MaxInPool)
+        {
+            queueInPool(this);
+        }
 
-        if (_work.TryDequeue(out var work)) work.Execute();
+        if (_work.TryDequeue(out var work))
+        {
+            work.Execute();
+        }
     }
 }

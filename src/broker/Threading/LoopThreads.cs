@@ -1,6 +1,8 @@
 namespace Milena.Threading;
 
-/// <summary>The threads that run event loops. A thread that has lost its loop waits for a while to take over another.</summary>
+/// <summary>
+/// The threads that run event loops. A thread that has lost its loop waits for a while to take over another.
+/// </summary>
 internal static class LoopThreads
 {
     /// <summary>Enough concurrent reads to keep a disk busy.</summary>
@@ -12,17 +14,27 @@ internal static class LoopThreads
     private static int _idleThreadCount;
 
     /// <summary>An estimate. Without capacity, only the watchdog adds threads, and slowly.</summary>
-    public static bool HasCapacity => Volatile.Read(ref _threadCount) - Volatile.Read(ref _idleThreadCount) < Environment.ProcessorCount + MaxBlockedThreads;
+    public static bool HasCapacity =>
+        Volatile.Read(ref _threadCount) - Volatile.Read(ref _idleThreadCount)
+        < Environment.ProcessorCount + MaxBlockedThreads;
 
     /// <summary>Has another thread take over the loop, unless the turn ends first.</summary>
     public static void Offer(Turn turn)
     {
         lock (OfferedTurns)
         {
-            if (OfferedTurns.Contains(turn)) return;
+            if (OfferedTurns.Contains(turn))
+            {
+                return;
+            }
+
             try
             {
-                if (OfferedTurns.Count >= _idleThreadCount) StartThread();
+                if (OfferedTurns.Count >= _idleThreadCount)
+                {
+                    StartThread();
+                }
+
                 OfferedTurns.Enqueue(turn);
                 Monitor.Pulse(OfferedTurns);
             }
@@ -45,7 +57,10 @@ internal static class LoopThreads
         while (TryTakeOfferedTurn(out var turn))
         {
             turn.Loop!.TakeOverAndRun(turn.Number);
-            lock (OfferedTurns) _idleThreadCount++;
+            lock (OfferedTurns)
+            {
+                _idleThreadCount++;
+            }
         }
     }
 
@@ -55,9 +70,17 @@ internal static class LoopThreads
         lock (OfferedTurns)
         {
             var wasPulsed = true;
-            while (OfferedTurns.Count == 0 && wasPulsed) wasPulsed = Monitor.Wait(OfferedTurns, IdleTimeout);
+            while (OfferedTurns.Count == 0 && wasPulsed)
+            {
+                wasPulsed = Monitor.Wait(OfferedTurns, IdleTimeout);
+            }
+
             _idleThreadCount--;
-            if (OfferedTurns.TryDequeue(out turn)) return true;
+            if (OfferedTurns.TryDequeue(out turn))
+            {
+                return true;
+            }
+
             _threadCount--;
             return false;
         }

@@ -1,9 +1,14 @@
 namespace Milena.Threading;
 
-/// <summary>Hands a loop to another thread when one work item blocks or computes for long. Sleeps while all loops are idle.</summary>
+/// <summary>
+/// Hands a loop to another thread when one work item blocks or computes for long. Sleeps while all loops are idle.
+/// </summary>
 internal static class LoopWatchdog
 {
-    /// <summary>When many threads are blocked, more would probably block too. They are then added as slowly as the thread pool adds them.</summary>
+    /// <summary>
+    /// When many threads are blocked, more would probably block too. They are then added as slowly as the thread pool
+    /// adds them.
+    /// </summary>
     private const int ChecksWithoutCapacity = 50;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(10);
@@ -17,7 +22,11 @@ internal static class LoopWatchdog
     {
         lock (ObservedTurns)
         {
-            if (ObservedTurns.Count == 0) new Thread(WatchLoops) { IsBackground = true, Name = "milena.watchdog" }.UnsafeStart();
+            if (ObservedTurns.Count == 0)
+            {
+                new Thread(WatchLoops) { IsBackground = true, Name = "milena.watchdog" }.UnsafeStart();
+            }
+
             ObservedTurns.Add((new Turn(loop, 0), 0));
         }
 
@@ -27,9 +36,16 @@ internal static class LoopWatchdog
     /// <summary>Call it after a turn has begun.</summary>
     public static void Resume()
     {
-        if (!Volatile.Read(ref _isPaused)) return;
+        if (!Volatile.Read(ref _isPaused))
+        {
+            return;
+        }
+
         var wasPaused = Interlocked.Exchange(ref _isPaused, false);
-        if (wasPaused) Resumed.Set();
+        if (wasPaused)
+        {
+            Resumed.Set();
+        }
     }
 
     private static void WatchLoops()
@@ -38,12 +54,18 @@ internal static class LoopWatchdog
         {
             Thread.Sleep(Interval);
             var isBusy = CheckLoops();
-            if (isBusy) continue;
+            if (isBusy)
+            {
+                continue;
+            }
 
             // Check again after setting the flag: a turn that began just before has not seen it.
             Interlocked.Exchange(ref _isPaused, true);
             isBusy = CheckLoops();
-            if (!isBusy) Resumed.WaitOne();
+            if (!isBusy)
+            {
+                Resumed.WaitOne();
+            }
         }
     }
 

@@ -14,7 +14,10 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
 
     internal SocketWatch(Action unregister) => _unregister = unregister;
 
-    /// <summary>No more bytes will arrive. The end has no event of its own if it came with the last bytes, so read without waiting.</summary>
+    /// <summary>
+    /// No more bytes will arrive. The end has no event of its own if it came with the last bytes, so read without
+    /// waiting.
+    /// </summary>
     public bool HasEnded => _hasEnded;
 
     public ValueTask WhenReadableAsync() => _readable.WaitAsync();
@@ -34,9 +37,20 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
 
     private void NotifyWaiters(uint events)
     {
-        if ((events & Epoll.Ended) != 0) _hasEnded = true;
-        if ((events & (Epoll.Writable | Epoll.Ended)) != 0) _writable.Set();
-        if ((events & (Epoll.Readable | Epoll.Ended)) != 0) _readable.Set();
+        if ((events & Epoll.Ended) != 0)
+        {
+            _hasEnded = true;
+        }
+
+        if ((events & (Epoll.Writable | Epoll.Ended)) != 0)
+        {
+            _writable.Set();
+        }
+
+        if ((events & (Epoll.Readable | Epoll.Ended)) != 0)
+        {
+            _readable.Set();
+        }
     }
 
     /// <summary>An auto-reset event for one waiter, without allocations.</summary>
@@ -50,13 +64,20 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
         public void Set()
         {
             var previousState = Interlocked.Exchange(ref _state, State.Set);
-            if (previousState == State.Awaited) _core.SetResult(true);
+            if (previousState == State.Awaited)
+            {
+                _core.SetResult(true);
+            }
         }
 
         public ValueTask WaitAsync()
         {
             var previousState = Interlocked.CompareExchange(ref _state, State.Awaited, State.Clear);
-            if (previousState == State.Clear) return new ValueTask(this, _core.Version);
+            if (previousState == State.Clear)
+            {
+                return new ValueTask(this, _core.Version);
+            }
+
             Interlocked.Exchange(ref _state, State.Clear);
             return ValueTask.CompletedTask;
         }
@@ -71,7 +92,8 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
 
         public ValueTaskSourceStatus GetStatus(short token) => _core.GetStatus(token);
 
-        public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        public void OnCompleted(
+            Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
             _core.OnCompleted(continuation, state, token, flags);
     }
 }

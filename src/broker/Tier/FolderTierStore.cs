@@ -20,7 +20,8 @@ public sealed class FolderTierStore(string root) : ITierStore
         var partialPath = $"{path}.{Guid.NewGuid():N}{PartialUploadSuffix}";
         try
         {
-            await using (var file = new FileStream(partialPath, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
+            await using (var file =
+                new FileStream(partialPath, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
             {
                 await content.CopyToAsync(file, cancellation).ConfigureAwait(false);
                 DiskSync.SyncFile(file);
@@ -37,11 +38,13 @@ public sealed class FolderTierStore(string root) : ITierStore
         SyncFolderAndParents(folder);
     }
 
-    public async Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation)
+    public async Task<int> ReadAsync(
+        string name, long position, Memory<byte> destination, CancellationToken cancellation)
     {
         await using var file = OpenObject(name);
         file.Position = position;
-        return await file.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        return await file.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, cancellation)
+            .ConfigureAwait(false);
     }
 
     public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) =>
@@ -125,7 +128,12 @@ public sealed class FolderTierStore(string root) : ITierStore
     {
         try
         {
-            return new FileStream(GetObjectPath(name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            return new FileStream(
+                GetObjectPath(name),
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete,
+                bufferSize: 0);
         }
         catch (DirectoryNotFoundException e)
         {

@@ -1,10 +1,14 @@
 namespace Milena.Tier;
 
 /// <summary>The store of sealed segments: objects with path-like names, written whole and never modified.</summary>
-/// <remarks>Thread-safe. Every method may fail with any exception: the caller keeps its data and retries later.</remarks>
+/// <remarks>
+/// Thread-safe. Every method may fail with any exception: the caller keeps its data and retries later.
+/// </remarks>
 public interface ITierStore : IDisposable
 {
-    /// <summary>Writes an object, replacing any object with the same name. Completes when the object is durable.</summary>
+    /// <summary>
+    /// Writes an object, replacing any object with the same name. Completes when the object is durable.
+    /// </summary>
     /// <param name="content">Must know its length. It is read once.</param>
     Task PutAsync(string name, Stream content, CancellationToken cancellation);
 
@@ -18,7 +22,8 @@ public interface ITierStore : IDisposable
 
     /// <inheritdoc cref="ListAsync(string, CancellationToken)"/>
     /// <param name="responded">Called after each page, where the store gives a long list in pages.</param>
-    Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, Action responded, CancellationToken cancellation) => ListAsync(prefix, cancellation);
+    Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, Action responded, CancellationToken cancellation) =>
+        ListAsync(prefix, cancellation);
 
     /// <summary>Deletes an object. A missing object is not an error.</summary>
     Task DeleteAsync(string name, CancellationToken cancellation);

@@ -3,7 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Tier;
 
 /// <summary>
-/// An in-memory cache of recent reads from the store. Missing entries are read in the background, so that no reader blocks on the store.
+/// An in-memory cache of recent reads from the store. Missing entries are read in the background, so that no reader
+/// blocks on the store.
 /// </summary>
 /// <remarks>Safe for several threads.</remarks>
 /// <param name="capacity">In bytes.</param>
@@ -31,7 +32,9 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
     /// <summary>Cancelled when the cache is disposed.</summary>
     public CancellationToken Stopped => _stopped.Token;
 
-    /// <summary>Returns the cached value. If it is missing, starts a background read, unless one is already running.</summary>
+    /// <summary>
+    /// Returns the cached value. If it is missing, starts a background read, unless one is already running.
+    /// </summary>
     /// <param name="read">Returns the value and its size in memory.</param>
     /// <param name="done">Called with true when the value is cached, or with false after an error.</param>
     /// <returns>Null if the value is not cached yet.</returns>
@@ -68,7 +71,8 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
     /// <summary>Cancels the running reads.</summary>
     public void Dispose() => _stopped.Cancel();
 
-    private async Task ReadIntoCacheAsync<T>(string key, Func<CancellationToken, Task<(T Value, long Size)>> read, Action<bool> done)
+    private async Task ReadIntoCacheAsync<T>(
+        string key, Func<CancellationToken, Task<(T Value, long Size)>> read, Action<bool> done)
         where T : class
     {
         try
@@ -107,7 +111,10 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
         }
     }
 
-    /// <summary>Whether this key's failure is not logged yet. A damaged object is requested every second, and should be logged only once.</summary>
+    /// <summary>
+    /// Whether this key's failure is not logged yet. A damaged object is requested every second, and should be logged
+    /// only once.
+    /// </summary>
     private bool TryMarkFailureLogged(string key)
     {
         lock (_gate)

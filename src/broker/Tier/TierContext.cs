@@ -9,7 +9,9 @@ public sealed record TierContext(ITierStore Store, TierCache Cache, TimeProvider
     /// <summary>Returns the traffic counters of a topic.</summary>
     public Func<string, TierTraffic> TrafficOf { get; init; } = _ => new TierTraffic();
 
-    /// <summary>The limit for copying; null for none. The caller of <see cref="TieredPartition.CopyNextAsync"/> enforces it.</summary>
+    /// <summary>
+    /// The limit for copying; null for none. The caller of <see cref="TieredPartition.CopyNextAsync"/> enforces it.
+    /// </summary>
     public ITierLimit? CopyLimit { get; init; }
 
     /// <summary>The limit for reads on behalf of consumers; null for none.</summary>

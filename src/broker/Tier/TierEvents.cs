@@ -6,7 +6,8 @@ namespace Milena.Tier;
 /// <summary>The log messages of tiered storage.</summary>
 internal static partial class TierEvents
 {
-    [LoggerMessage(1, LogLevel.Warning, "{Name} cannot be read from the tiered storage; tried again whenever it is asked for")]
+    [LoggerMessage(
+        1, LogLevel.Warning, "{Name} cannot be read from the tiered storage; tried again whenever it is asked for")]
     public static partial void NotRead(ILogger logger, string name, Exception error);
 
     [LoggerMessage(2, LogLevel.Debug, "{Partition}: offsets {Start} to {End} are copied to the tiered storage")]

@@ -11,7 +11,9 @@ namespace Milena.Tier;
 /// <param name="Crc">CRC-32C of its bytes.</param>
 public readonly record struct TierChunk(long FirstOffset, int Position, int Length, long Timestamp, uint Crc);
 
-/// <summary>What is needed to read an object: its chunks, and the aborted transactions that have records in it.</summary>
+/// <summary>
+/// What is needed to read an object: its chunks, and the aborted transactions that have records in it.
+/// </summary>
 /// <remarks>
 /// Big-endian:
 /// <code>
@@ -145,7 +147,8 @@ public sealed class TierIndex
 
     public byte[] Write()
     {
-        var bytes = new byte[HeaderBytes + (_chunks.Length * ChunkEntryBytes) + (Aborted.Length * TransactionBytes) + CrcBytes];
+        var bytes =
+            new byte[HeaderBytes + (_chunks.Length * ChunkEntryBytes) + (Aborted.Length * TransactionBytes) + CrcBytes];
         BinaryPrimitives.WriteInt16BigEndian(bytes, Version);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(2), _chunks.Length);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(6), Aborted.Length);
@@ -176,7 +179,8 @@ public sealed class TierIndex
     /// <exception cref="InvalidDataException">The bytes are damaged, or have an unknown version.</exception>
     public static TierIndex Read(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < HeaderBytes + CrcBytes || BinaryPrimitives.ReadUInt32BigEndian(bytes[^CrcBytes..]) != Crc32C.Compute(bytes[..^CrcBytes]))
+        if (bytes.Length < HeaderBytes + CrcBytes
+            || BinaryPrimitives.ReadUInt32BigEndian(bytes[^CrcBytes..]) != Crc32C.Compute(bytes[..^CrcBytes]))
         {
             throw new InvalidDataException("The index of an object is damaged.");
         }
@@ -184,7 +188,8 @@ public sealed class TierIndex
         var version = BinaryPrimitives.ReadInt16BigEndian(bytes);
         if (version != Version)
         {
-            throw new InvalidDataException($"The index of an object has version {version}, and this program reads version {Version}.");
+            throw new InvalidDataException(
+                $"The index of an object has version {version}, and this program reads version {Version}.");
         }
 
         var chunks = new TierChunk[BinaryPrimitives.ReadInt32BigEndian(bytes[2..])];

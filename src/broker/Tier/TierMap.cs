@@ -10,8 +10,8 @@ public readonly record struct TierPart(long From, long To, TierObject Object)
 
 /// <summary>Which object holds which offsets of a partition. Immutable.</summary>
 /// <remarks>
-/// Objects may overlap, because two leaders roll their segments at different offsets. The object of the later leader wins, because after an unclean
-/// election only that one is correct.
+/// Objects may overlap, because two leaders roll their segments at different offsets. The object of the later leader
+/// wins, because after an unclean election only that one is correct.
 /// </remarks>
 public sealed class TierMap
 {
@@ -75,7 +75,10 @@ public sealed class TierMap
         return holdsOffset ? _parts[index] : null;
     }
 
-    /// <summary>The lowest offset from which the store has all records up to <paramref name="localStart"/>, the start of the local log.</summary>
+    /// <summary>
+    /// The lowest offset from which the store has all records up to <paramref name="localStart"/>, the start of the
+    /// local log.
+    /// </summary>
     public long StartBelow(long localStart)
     {
         var index = FindFirstPartEndingAfter(_parts, localStart - 1);

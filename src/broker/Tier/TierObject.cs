@@ -3,13 +3,16 @@ using System.Globalization;
 namespace Milena.Tier;
 
 /// <summary>
-/// A range of a partition's log in the store. The object's name holds all these values, so a new leader needs only the list of names.
+/// A range of a partition's log in the store. The object's name holds all these values, so a new leader needs only the
+/// list of names.
 /// </summary>
 /// <param name="Start">The first offset that counts; the first batch may begin before it.</param>
 /// <param name="End">Exclusive.</param>
 /// <param name="LeaderEpoch">The epoch of the leader that copied it.</param>
 /// <param name="LastEpoch">The leader epoch of its last batch.</param>
-/// <param name="Timestamp">The largest timestamp of its records, used for retention; the time of the copy if they have none.</param>
+/// <param name="Timestamp">
+/// The largest timestamp of its records, used for retention; the time of the copy if they have none.
+/// </param>
 /// <param name="Bytes">The size of its records.</param>
 public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastEpoch, long Timestamp, long Bytes)
 {
@@ -20,14 +23,19 @@ public sealed record TierObject(long Start, long End, int LeaderEpoch, int LastE
     /// <summary>The folder of all partitions of a topic.</summary>
     public static string FolderOf(Guid topicId) => $"{topicId:N}/";
 
-    public static string FolderOf(Guid topicId, int partition) => string.Create(CultureInfo.InvariantCulture, $"{topicId:N}/{partition}/");
+    public static string FolderOf(Guid topicId, int partition) =>
+        string.Create(CultureInfo.InvariantCulture, $"{topicId:N}/{partition}/");
 
     public string RecordsName(string folder) => folder + Name + RecordsSuffix;
 
-    /// <summary>The index is written only after the records are verified in the store. Records without an index are ignored.</summary>
+    /// <summary>
+    /// The index is written only after the records are verified in the store. Records without an index are ignored.
+    /// </summary>
     public string IndexName(string folder) => folder + Name + IndexSuffix;
 
-    private string Name => string.Create(CultureInfo.InvariantCulture, $"{Start:D20}_{End:D20}_{LeaderEpoch}_{LastEpoch}_{Timestamp}_{Bytes}");
+    private string Name =>
+        string.Create(
+            CultureInfo.InvariantCulture, $"{Start:D20}_{End:D20}_{LeaderEpoch}_{LastEpoch}_{Timestamp}_{Bytes}");
 
     /// <summary>The objects for which both the records and the index are stored.</summary>
     public static IEnumerable<TierObject> In(string folder, IReadOnlyList<StoredObject> stored)

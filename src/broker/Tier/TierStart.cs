@@ -2,15 +2,20 @@ using System.Globalization;
 
 namespace Milena.Tier;
 
-/// <summary>A mark in the store that DeleteRecords leaves: the records below an offset are deleted, although an object may still hold some.</summary>
+/// <summary>
+/// A mark in the store that DeleteRecords leaves: the records below an offset are deleted, although an object may still
+/// hold some.
+/// </summary>
 /// <param name="LeaderEpoch">
-/// The mark holds for the objects of this and earlier leaders only. After an unclean election, a later leader gives the same offsets to new records.
+/// The mark holds for the objects of this and earlier leaders only. After an unclean election, a later leader gives the
+/// same offsets to new records.
 /// </param>
 public sealed record TierStart(long Offset, int LeaderEpoch)
 {
     private const string Suffix = ".start";
 
-    public string Name(string folder) => string.Create(CultureInfo.InvariantCulture, $"{folder}{Offset:D20}_{LeaderEpoch}{Suffix}");
+    public string Name(string folder) =>
+        string.Create(CultureInfo.InvariantCulture, $"{folder}{Offset:D20}_{LeaderEpoch}{Suffix}");
 
     /// <summary>Whether this mark deletes everything that another one deletes.</summary>
     public bool Covers(TierStart other) => Offset >= other.Offset && LeaderEpoch >= other.LeaderEpoch;

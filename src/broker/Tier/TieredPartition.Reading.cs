@@ -6,12 +6,15 @@ namespace Milena.Tier;
 
 /// <summary>What a reader gets from the store.</summary>
 /// <param name="Records">
-/// Consecutive batches; the last may be incomplete, the first never is. Empty while they are still being read from the store, and if the first does
-/// not fit (KIP-74).
+/// Consecutive batches; the last may be incomplete, the first never is. Empty while they are still being read from the
+/// store, and if the first does not fit (KIP-74).
 /// </param>
 /// <param name="Aborted">The aborted transactions with records among them.</param>
-/// <param name="IsBehind">The store has no more records below the local log's start: the reader continues in the local log.</param>
-public readonly record struct TierRecords(ReadOnlyMemory<byte> Records, ImmutableArray<AbortedTransaction> Aborted, bool IsBehind);
+/// <param name="IsBehind">
+/// The store has no more records below the local log's start: the reader continues in the local log.
+/// </param>
+public readonly record struct TierRecords(
+    ReadOnlyMemory<byte> Records, ImmutableArray<AbortedTransaction> Aborted, bool IsBehind);
 
 public sealed partial class TieredPartition
 {
@@ -63,7 +66,8 @@ public sealed partial class TieredPartition
                 return NoRecordsYet;
             }
 
-            if (SliceBatches(chunk, offset, endOffset, maxBytes, atLeastOneBatch, out var nextOffset) is not { } records)
+            if (SliceBatches(chunk, offset, endOffset, maxBytes, atLeastOneBatch, out var nextOffset)
+                is not { } records)
             {
                 continue;
             }
@@ -83,16 +87,19 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>
-    /// The first record in the store whose timestamp is at least <paramref name="timestampMs"/>, and that lies below the start of the local log.
+    /// The first record in the store whose timestamp is at least <paramref name="timestampMs"/>, and that lies below
+    /// the start of the local log.
     /// </summary>
-    public async Task<TimestampOffset> FindByTimestampAsync(long timestampMs, long localStart, CancellationToken cancellation)
+    public async Task<TimestampOffset> FindByTimestampAsync(
+        long timestampMs, long localStart, CancellationToken cancellation)
     {
         foreach (var part in GetReadableParts(localStart).Where(part => part.Object.Timestamp >= timestampMs))
         {
             var index = await ReadIndexAsync(part.Object, cancellation).ConfigureAwait(false);
             foreach (var chunk in index.Chunks.Where(chunk => chunk.Timestamp >= timestampMs))
             {
-                var bytes = await ReadChunkAsync(part.Object.RecordsName(_folder), chunk, cancellation).ConfigureAwait(false);
+                var bytes =
+                    await ReadChunkAsync(part.Object.RecordsName(_folder), chunk, cancellation).ConfigureAwait(false);
                 var found = FindTimestampInBatches(bytes, part.From, timestampMs);
                 if (found.IsFound && found.Offset < Math.Min(part.To, localStart))
                 {
@@ -135,14 +142,18 @@ public sealed partial class TieredPartition
         return TimestampOffset.None;
     }
 
-    /// <returns>Null if all batches are before the offset or after the end; empty if the first batch does not fit.</returns>
-    private static ReadOnlyMemory<byte>? SliceBatches(byte[] chunk, long offset, long endOffset, int maxBytes, bool atLeastOneBatch, out long nextOffset)
+    /// <returns>
+    /// Null if all batches are before the offset or after the end; empty if the first batch does not fit.
+    /// </returns>
+    private static ReadOnlyMemory<byte>? SliceBatches(
+        byte[] chunk, long offset, long endOffset, int maxBytes, bool atLeastOneBatch, out long nextOffset)
     {
         var startPosition = -1;
         var endPosition = 0;
         var firstBatchBytes = 0;
         nextOffset = offset;
-        while (RecordBatchHeader.TryRead(chunk.AsSpan(endPosition), out var header) == ErrorCode.None && header.BaseOffset < endOffset)
+        while (RecordBatchHeader.TryRead(chunk.AsSpan(endPosition), out var header) == ErrorCode.None
+            && header.BaseOffset < endOffset)
         {
             if (startPosition < 0 && header.LastOffset >= offset)
             {
@@ -182,8 +193,8 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>
-    /// Prefetches the next chunk, because most readers continue. A reader that has also read the previous chunk gets several by one request,
-    /// because a request takes a store longer than the transfer of a chunk.
+    /// Prefetches the next chunk, because most readers continue. A reader that has also read the previous chunk gets
+    /// several by one request, because a request takes a store longer than the transfer of a chunk.
     /// </summary>
     private void PrefetchChunks(TierObject tierObject, TierIndex index, int chunkIndex)
     {
@@ -201,9 +212,13 @@ public sealed partial class TieredPartition
         }
     }
 
-    private string GetChunkCacheKey(TierObject tierObject, int chunkIndex) => $"{tierObject.RecordsName(_folder)}:{chunkIndex}";
+    private string GetChunkCacheKey(TierObject tierObject, int chunkIndex) =>
+        $"{tierObject.RecordsName(_folder)}:{chunkIndex}";
 
-    /// <summary>Reads the missing ones of consecutive chunks by one request. Each is checked alone, so a damaged chunk hides no other.</summary>
+    /// <summary>
+    /// Reads the missing ones of consecutive chunks by one request. Each is checked alone, so a damaged chunk hides no
+    /// other.
+    /// </summary>
     /// <returns>The first chunk; null if it is not cached yet.</returns>
     private byte[]? GetOrRequestChunks(TierObject tierObject, TierIndex index, int firstIndex, int count)
     {
@@ -221,7 +236,11 @@ public sealed partial class TieredPartition
 
         return firstChunkBytes;
 
-        byte[]? GetOrRequestChunk(int chunkIndex) => _context.Cache.Find(GetChunkCacheKey(tierObject, chunkIndex), _ => ExtractChunkAsync(index.Chunks[chunkIndex]), OnCacheReadCompleted);
+        byte[]? GetOrRequestChunk(int chunkIndex) =>
+            _context.Cache.Find(
+                GetChunkCacheKey(tierObject, chunkIndex),
+                _ => ExtractChunkAsync(index.Chunks[chunkIndex]),
+                OnCacheReadCompleted);
 
         async Task<(byte[], long)> ExtractChunkAsync(TierChunk chunk)
         {
@@ -256,7 +275,8 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>Reads for a consumer, within the read quota.</summary>
-    private async Task<byte[]> FetchWithinQuotaAsync(string name, int position, int length, CancellationToken cancellation)
+    private async Task<byte[]> FetchWithinQuotaAsync(
+        string name, int position, int length, CancellationToken cancellation)
     {
         while (_context.ReadLimit?.Pause is { } pause && pause > TimeSpan.Zero)
         {
@@ -313,7 +333,8 @@ public sealed partial class TieredPartition
         var length = 0;
         while (true)
         {
-            var bytesRead = await _context.Store.ReadAsync(name, length, bytes.AsMemory(length), cancellation).ConfigureAwait(false);
+            var bytesRead = await _context.Store.ReadAsync(name, length, bytes.AsMemory(length), cancellation)
+                .ConfigureAwait(false);
             length += bytesRead;
             if (length < bytes.Length)
             {

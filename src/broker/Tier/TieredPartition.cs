@@ -3,8 +3,8 @@ using Milena.Storage;
 namespace Milena.Tier;
 
 /// <summary>
-/// One partition's objects in the store, as its leader knows them in one leader epoch. Copies sealed segments, and deletes objects
-/// that exceed retention.
+/// One partition's objects in the store, as its leader knows them in one leader epoch. Copies sealed segments, and
+/// deletes objects that exceed retention.
 /// </summary>
 /// <remarks>Only one caller at a time may copy and delete. Any thread may read concurrently.</remarks>
 public sealed partial class TieredPartition
@@ -15,14 +15,22 @@ public sealed partial class TieredPartition
     private readonly TierTraffic _traffic;
     private readonly List<string> _namesToDelete = [];
 
-    /// <summary>Stored names that are not in the map: leftovers of an interrupted leader, and objects that later objects cover.</summary>
+    /// <summary>
+    /// Stored names that are not in the map: leftovers of an interrupted leader, and objects that later objects cover.
+    /// </summary>
     private readonly List<string> _unmappedNames;
     private readonly TierStart[] _startMarks;
     private TierMap _map;
     private long _copiedTo;
     private volatile bool _isStale;
 
-    private TieredPartition(TierContext context, string folder, string topic, int leaderEpoch, IReadOnlyList<StoredObject> stored, Action woken)
+    private TieredPartition(
+        TierContext context,
+        string folder,
+        string topic,
+        int leaderEpoch,
+        IReadOnlyList<StoredObject> stored,
+        Action woken)
     {
         _context = context;
         _folder = folder;
@@ -31,23 +39,31 @@ public sealed partial class TieredPartition
         _traffic = context.TrafficOf(topic);
 
         _startMarks = [.. TierStart.In(folder, stored)];
-        var supersededMarks = _startMarks.Where(start => _startMarks.Any(other => other != start && other.Covers(start)));
+        var supersededMarks = _startMarks.Where(
+            start => _startMarks.Any(other => other != start && other.Covers(start)));
         _namesToDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
 
         _map = TierMap.Of(TierObject.In(folder, stored), _startMarks);
         var mappedNames = _map.Parts
             .SelectMany(part => new[] { part.Object.RecordsName(folder), part.Object.IndexName(folder) })
             .ToHashSet();
-        _unmappedNames = [.. stored.Select(storedObject => storedObject.Name).Where(name => !mappedNames.Contains(name))];
+        _unmappedNames =
+        [
+            .. stored.Select(storedObject => storedObject.Name).Where(name => !mappedNames.Contains(name)),
+        ];
     }
 
     public int LeaderEpoch { get; }
 
-    /// <summary>Everything below this offset is in the store and was verified by reading it back, or is deleted for good. Exclusive.</summary>
+    /// <summary>
+    /// Everything below this offset is in the store and was verified by reading it back, or is deleted for good.
+    /// Exclusive.
+    /// </summary>
     public long CopiedTo => Volatile.Read(ref _copiedTo);
 
     /// <summary>
-    /// Whether the store must be listed again: records were deleted, or an object could not be read, which another leader may have deleted.
+    /// Whether the store must be listed again: records were deleted, or an object could not be read, which another
+    /// leader may have deleted.
     /// </summary>
     public bool IsStale => _isStale;
 
@@ -57,7 +73,13 @@ public sealed partial class TieredPartition
     /// <param name="log">The leader's local log.</param>
     /// <param name="woken">Called when records have arrived that <see cref="Read"/> could not return yet.</param>
     public static async Task<TieredPartition> OpenAsync(
-        TierContext context, Guid topicId, int partition, int leaderEpoch, Log log, Action woken, CancellationToken cancellation)
+        TierContext context,
+        Guid topicId,
+        int partition,
+        int leaderEpoch,
+        Log log,
+        Action woken,
+        CancellationToken cancellation)
     {
         var folder = TierObject.FolderOf(topicId, partition);
         var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
@@ -66,8 +88,12 @@ public sealed partial class TieredPartition
         return tier;
     }
 
-    /// <summary>The offset after the partition's last record in the store, or else after the last deleted one; 0 if there is neither.</summary>
-    public static async Task<long> FindEndAsync(TierContext context, Guid topicId, int partition, CancellationToken cancellation)
+    /// <summary>
+    /// The offset after the partition's last record in the store, or else after the last deleted one; 0 if there is
+    /// neither.
+    /// </summary>
+    public static async Task<long> FindEndAsync(
+        TierContext context, Guid topicId, int partition, CancellationToken cancellation)
     {
         var folder = TierObject.FolderOf(topicId, partition);
         var stored = await context.Store.ListAsync(folder, cancellation).ConfigureAwait(false);
@@ -83,21 +109,28 @@ public sealed partial class TieredPartition
 
     /// <summary>Marks the records below an offset as deleted, for everyone who lists the store from now on.</summary>
     /// <param name="start">The local log must already start at its offset or above.</param>
-    public static Task MarkAsync(TierContext context, Guid topicId, int partition, TierStart start, CancellationToken cancellation) =>
-        context.Store.PutAsync(start.Name(TierObject.FolderOf(topicId, partition)), new MemoryStream([0], writable: false), cancellation);
+    public static Task MarkAsync(
+        TierContext context, Guid topicId, int partition, TierStart start, CancellationToken cancellation) =>
+        context.Store.PutAsync(
+            start.Name(TierObject.FolderOf(topicId, partition)), new MemoryStream([0], writable: false), cancellation);
 
     /// <summary>Whether the store had this mark, or one that covers it, when it was listed.</summary>
     public bool Knows(TierStart start) => start.Offset == 0 || Array.Exists(_startMarks, known => known.Covers(start));
 
-    /// <summary>Sets <see cref="IsStale"/>. Retention then deletes no local segment, because the next list may miss its copy.</summary>
+    /// <summary>
+    /// Sets <see cref="IsStale"/>. Retention then deletes no local segment, because the next list may miss its copy.
+    /// </summary>
     public void MarkStale() => _isStale = true;
 
-    /// <summary>The first offset of the partition: in the store, or in the local log if the store has nothing before it.</summary>
+    /// <summary>
+    /// The first offset of the partition: in the store, or in the local log if the store has nothing before it.
+    /// </summary>
     public long StartOffset(long localStart) => Map.StartBelow(localStart);
 
     /// <summary>Retention may delete local records below this offset.</summary>
     /// <remarks>
-    /// While copying is off, that includes records without a copy, but only after the older ones in the store have expired: a gap would hide those.
+    /// While copying is off, that includes records without a copy, but only after the older ones in the store have
+    /// expired: a gap would hide those.
     /// </remarks>
     public long DeletableTo(Log log)
     {
@@ -122,7 +155,8 @@ public sealed partial class TieredPartition
 
         var start = Math.Max(CopiedTo, log.LogStartOffset);
         using var slice = log.Read(start, stableOffset, int.MaxValue, atLeastOneBatch: true, out var info);
-        // A damaged segment is copied after its repair. Followers delete what is copied, and may have the only intact batches.
+        // A damaged segment is copied after its repair. Followers delete what is copied, and may have the only intact
+        // batches.
         if (slice is null || info.EndsAtDamage)
         {
             return false;
@@ -200,8 +234,8 @@ public sealed partial class TieredPartition
 
             excessBytes -= part.Bytes;
 
-            // Update the map first, so that readers stop using the object. Delete the index before the records, so that after a crash the object is
-            // either complete or ignored.
+            // Update the map first, so that readers stop using the object. Delete the index before the records, so that
+            // after a crash the object is either complete or ignored.
             Volatile.Write(ref _map, Map.Without(part));
             if (!Map.Has(part.Object))
             {
@@ -243,24 +277,29 @@ public sealed partial class TieredPartition
 
     /// <summary>Completes when records and index are in the store, and were read back from there.</summary>
     /// <remarks>
-    /// An intact object from an earlier attempt is kept even if that attempt's response was lost, because the next leader may already rely on it. For
-    /// the same reason nothing is deleted here: the store could carry out the deletion late. An index proves that the records were read back before
-    /// it was written, and all attempts write the same bytes.
+    /// An intact object from an earlier attempt is kept even if that attempt's response was lost, because the next
+    /// leader may already rely on it. For the same reason nothing is deleted here: the store could carry out the
+    /// deletion late. An index proves that the records were read back before it was written, and all attempts write the
+    /// same bytes.
     /// </remarks>
-    private async Task UploadAndVerifyAsync(TierObject tierObject, LogSlice slice, TierIndex index, CancellationToken cancellation)
+    private async Task UploadAndVerifyAsync(
+        TierObject tierObject, LogSlice slice, TierIndex index, CancellationToken cancellation)
     {
         var hasIntactRecords = await IsStoredIntactAsync(VerifyRecordsAsync).ConfigureAwait(false);
         if (!hasIntactRecords)
         {
             _context.CopyLimit?.Record(slice.Length);
-            await _context.Store.PutAsync(tierObject.RecordsName(_folder), new SliceStream(slice), cancellation).ConfigureAwait(false);
+            await _context.Store.PutAsync(tierObject.RecordsName(_folder), new SliceStream(slice), cancellation)
+                .ConfigureAwait(false);
             await VerifyRecordsAsync().ConfigureAwait(false);
         }
 
-        var hasIntactIndex = await IsStoredIntactAsync(() => ReadIndexAsync(tierObject, cancellation)).ConfigureAwait(false);
+        var hasIntactIndex =
+            await IsStoredIntactAsync(() => ReadIndexAsync(tierObject, cancellation)).ConfigureAwait(false);
         if (!hasIntactIndex)
         {
-            await _context.Store.PutAsync(tierObject.IndexName(_folder), new MemoryStream(index.Write(), writable: false), cancellation)
+            await _context.Store.PutAsync(
+                tierObject.IndexName(_folder), new MemoryStream(index.Write(), writable: false), cancellation)
                 .ConfigureAwait(false);
             await ReadIndexAsync(tierObject, cancellation).ConfigureAwait(false);
         }
@@ -288,8 +327,8 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>
-    /// The offset up to which the store holds the same records as the local log, from the log's start on. After an unclean election the store may
-    /// hold different records.
+    /// The offset up to which the store holds the same records as the local log, from the log's start on. After an
+    /// unclean election the store may hold different records.
     /// </summary>
     private async Task<long> FindCopiedToAsync(Log log, CancellationToken cancellation)
     {

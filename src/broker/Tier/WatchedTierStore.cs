@@ -3,15 +3,19 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Tier;
 
 /// <summary>
-/// Wraps a store: gives every request a timeout, and logs one line when the store fails and one when it works again, however many partitions use it.
+/// Wraps a store: gives every request a timeout, and logs one line when the store fails and one when it works again,
+/// however many partitions use it.
 /// </summary>
 /// <remarks>
-/// Errors of the store are thrown as <see cref="TierStoreException"/>. Reading a missing object throws <see cref="FileNotFoundException"/>, and does
-/// not count as an error of the store.
+/// Errors of the store are thrown as <see cref="TierStoreException"/>. Reading a missing object throws
+/// <see cref="FileNotFoundException"/>, and does not count as an error of the store.
 /// </remarks>
-/// <param name="failed">Called after each error. <see cref="CheckAsync"/> should then be called soon, and repeatedly until the store works.</param>
+/// <param name="failed">
+/// Called after each error. <see cref="CheckAsync"/> should then be called soon, and repeatedly until the store works.
+/// </param>
 /// <param name="timeout">The timeout of a request, of each piece of an upload, and of each page of a list.</param>
-public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan timeout, TimeProvider time, ILogger logger) : ITierStore
+public sealed class WatchedTierStore(
+    ITierStore store, Action failed, TimeSpan timeout, TimeProvider time, ILogger logger) : ITierStore
 {
     /// <summary>A prefix without objects, which is listed to check the store.</summary>
     private const string HealthCheckPrefix = "milena-check/";
@@ -25,8 +29,8 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
     private readonly Lock _gate = new();
 
     /// <summary>
-    /// For each kind of request whose last attempt failed, the time of that failure. Kinds are tracked separately, because some credentials
-    /// allow reads but not writes.
+    /// For each kind of request whose last attempt failed, the time of that failure. Kinds are tracked separately,
+    /// because some credentials allow reads but not writes.
     /// </summary>
     private readonly Dictionary<Request, long> _failures = [];
     private long? _warnedAt;
@@ -81,7 +85,10 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
 
     public Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
         RunRequestAsync(
-            Request.Read, deadline => store.ReadAsync(name, position, destination, deadline.Token), hasContentFailed: null, cancellation);
+            Request.Read,
+            deadline => store.ReadAsync(name, position, destination, deadline.Token),
+            hasContentFailed: null,
+            cancellation);
 
     public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) =>
         ListAsync(prefix, () => { }, cancellation);
@@ -102,7 +109,8 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
 
     public async Task DeleteAsync(string name, CancellationToken cancellation)
     {
-        await RunRequestAsync(Request.Delete, DeleteObjectAsync, hasContentFailed: null, cancellation).ConfigureAwait(false);
+        await RunRequestAsync(Request.Delete, DeleteObjectAsync, hasContentFailed: null, cancellation)
+            .ConfigureAwait(false);
 
         async Task<bool> DeleteObjectAsync(CancellationTokenSource deadline)
         {
@@ -115,12 +123,18 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
     /// <exception cref="TierStoreException">The store does not work.</exception>
     public async Task CheckAsync(CancellationToken cancellation)
     {
-        // A successful check clears no other kind of failure, because a store may respond to this request and fail all others.
-        await RunRequestAsync(Request.Check, deadline => store.ListAsync(HealthCheckPrefix, deadline.Token), hasContentFailed: null, cancellation)
+        // A successful check clears no other kind of failure, because a store may respond to this request and fail all
+        // others.
+        await RunRequestAsync(
+            Request.Check,
+            deadline => store.ListAsync(HealthCheckPrefix, deadline.Token),
+            hasContentFailed: null,
+            cancellation)
             .ConfigureAwait(false);
         lock (_gate)
         {
-            var expiredFailures = _failures.Where(failure => time.GetElapsedTime(failure.Value) > FailureRetention).ToList();
+            var expiredFailures = _failures.Where(failure => time.GetElapsedTime(failure.Value) > FailureRetention)
+                .ToList();
             foreach (var (request, _) in expiredFailures)
             {
                 _failures.Remove(request);
@@ -148,7 +162,8 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
         CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        // File operations can hang in the operating system, which ignores cancellation. So report the timeout now, although the request continues.
+        // File operations can hang in the operating system, which ignores cancellation. So report the timeout now,
+        // although the request continues.
         await using var timeoutRegistration = deadline.Token.Register(() =>
         {
             if (!cancellation.IsCancellationRequested)

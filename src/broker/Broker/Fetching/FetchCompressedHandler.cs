@@ -5,20 +5,25 @@ using Milena.Security;
 
 namespace Milena.Broker.Fetching;
 
-/// <summary>Serves a fetch and compresses the whole response, for a mirror behind a slow link. It needs the rights that the fetch needs.</summary>
+/// <summary>
+/// Serves a fetch and compresses the whole response, for a mirror behind a slow link. It needs the rights that the
+/// fetch needs.
+/// </summary>
 public sealed class FetchCompressedHandler(FetchHandler fetches) : ApiHandler<FetchCompressedRequest>(
     ApiKey.FetchCompressed, new(0, 0), [new(Operation.Read, ResourceType.Topic)])
 {
     private const int FastestLevel = 1;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FetchCompressedRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, FetchCompressedRequest request)
     {
         if (DecodeFetchRequest(request) is not { } fetch || RequestQuotas.IsFromFollower(fetch))
         {
             return new FetchCompressedResponse { ErrorCode = ErrorCode.InvalidRequest };
         }
 
-        var fetchContext = new RequestContext(context.Connection, (short)ApiKey.Fetch, request.FetchVersion, context.CorrelationId, context.ClientId)
+        var fetchContext = new RequestContext(
+            context.Connection, (short)ApiKey.Fetch, request.FetchVersion, context.CorrelationId, context.ClientId)
         {
             Authorizer = context.Authorizer,
             Audit = context.Audit,
@@ -51,7 +56,8 @@ public sealed class FetchCompressedHandler(FetchHandler fetches) : ApiHandler<Fe
         Compression.Compress(CompressionCodec.Zstd, FastestLevel, uncompressed.ToArray(), compressed);
         return new FetchCompressedResponse
         {
-            RecordBytes = response.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
+            RecordBytes = response.Responses.Sum(
+                topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
             Fetch = compressed.Span.ToArray(),
         };
     }

@@ -6,11 +6,13 @@ using Milena.Security;
 namespace Milena.Broker.Fetching;
 
 /// <summary>
-/// Serves records from the local logs. A fetch that finds too little waits until its partitions change, or until a later request on the connection
-/// would be blocked by it.
+/// Serves records from the local logs. A fetch that finds too little waits until its partitions change, or until a
+/// later request on the connection would be blocked by it.
 /// </summary>
 public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) : ApiHandler<FetchRequest>(
-    ApiKey.Fetch, new(4, 18), [new(Operation.Read, ResourceType.Topic), new(Operation.ClusterAction, ResourceType.Cluster)])
+    ApiKey.Fetch,
+    new(4, 18),
+    [new(Operation.Read, ResourceType.Topic), new(Operation.ClusterAction, ResourceType.Cluster)])
 {
     /// <summary>From this version a consumer may be sent to another replica, and be served by it (KIP-392).</summary>
     private const short AnyReplicaVersion = 11;
@@ -27,7 +29,11 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     {
         var follower = FetchingFollower.Of(request, context.ApiVersion);
         var isRegistered = follower is not null && IsRegistered(follower, context);
-        var plan = sessions.Plan(request, context.ApiVersion >= TopicIdVersion, follower?.BrokerId, mayHaveSession: follower is null || isRegistered);
+        var plan = sessions.Plan(
+            request,
+            context.ApiVersion >= TopicIdVersion,
+            follower?.BrokerId,
+            mayHaveSession: follower is null || isRegistered);
         if (plan.Error != ErrorCode.None)
         {
             return ResponseTo(new FetchResponse { ErrorCode = plan.Error });
@@ -67,14 +73,16 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     }
 
     /// <summary>
-    /// Any client can claim to be a follower. Only an authorized request with the broker's registered epoch may replace that broker's session, and
-    /// counts as a sign of life.
+    /// Any client can claim to be a follower. Only an authorized request with the broker's registered epoch may replace
+    /// that broker's session, and counts as a sign of life.
     /// </summary>
     private bool IsRegistered(FetchingFollower follower, RequestContext context) =>
-        broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration) && registration.Epoch == follower.BrokerEpoch
+        broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration)
+        && registration.Epoch == follower.BrokerEpoch
         && context.WouldAllow(Operation.ClusterAction, Resource.Cluster);
 
-    private FetchLimits CreateLimits(RequestContext context, FetchRequest request, FetchingFollower? follower, in FetchPlan plan)
+    private FetchLimits CreateLimits(
+        RequestContext context, FetchRequest request, FetchingFollower? follower, in FetchPlan plan)
     {
         var maxBytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
         var anyReplica = context.ApiVersion >= AnyReplicaVersion;
@@ -101,12 +109,20 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             return limits;
         }
 
-        return limits with { MinBytes = Math.Min(limits.MinBytes, allowance), MaxBytes = allowance, IsLimitedByQuota = true };
+        return limits with
+        {
+            MinBytes = Math.Min(limits.MinBytes, allowance),
+            MaxBytes = allowance,
+            IsLimitedByQuota = true,
+        };
     }
 
-    /// <summary>Reads the records only if they will be sent. A fetch that may wait although it has records measures them first.</summary>
+    /// <summary>
+    /// Reads the records only if they will be sent. A fetch that may wait although it has records measures them first.
+    /// </summary>
     /// <returns>Null if the fetch must wait.</returns>
-    private FetchReadResult? ReadIfDue(in FetchPlan plan, in FetchLimits limits, IFetchScope scope, Attempt attempt, out Wait wait)
+    private FetchReadResult? ReadIfDue(
+        in FetchPlan plan, in FetchLimits limits, IFetchScope scope, Attempt attempt, out Wait wait)
     {
         wait = default;
         if (attempt.Remaining <= TimeSpan.Zero || limits.IsOverQuota)
@@ -123,7 +139,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             result = _reader.Read(scope.Partitions, limits, isFirstRead: false);
             if (result.Bytes == 0)
             {
-                // The offsets may be a gap that compaction has left. An empty response would make the client ask again at once.
+                // The offsets may be a gap that compaction has left. An empty response would make the client ask again
+                // at once.
                 wait = ComputeNextWait(plan, limits, result, attempt);
             }
         }
@@ -147,18 +164,20 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         return hasEnoughBytes || cannotGrow || isUrgent;
     }
 
-    private static Wait ComputeNextWait(in FetchPlan plan, in FetchLimits limits, FetchReadResult result, Attempt attempt)
+    private static Wait ComputeNextWait(
+        in FetchPlan plan, in FetchLimits limits, FetchReadResult result, Attempt attempt)
     {
         var waitTime = attempt.Remaining;
         var endsOnChange = true;
-        // Hurried fetches keep the gathering pause too: a follower that gets thousands of partitions one by one hurries its fetches thousands of
-        // times.
+        // Hurried fetches keep the gathering pause too: a follower that gets thousands of partitions one by one hurries
+        // its fetches thousands of times.
         if (attempt.IsHurried || IsSatisfied(plan, limits, result))
         {
             waitTime = plan.Ready?.Gathering.Left(result, out endsOnChange) ?? TimeSpan.Zero;
         }
 
-        // Wake up early when a throttle may release records, but not during a gathering pause, which ends in a response anyway.
+        // Wake up early when a throttle may release records, but not during a gathering pause, which ends in a response
+        // anyway.
         if (endsOnChange && result.ThrottleTime < waitTime)
         {
             waitTime = result.ThrottleTime;
@@ -172,7 +191,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         return new Wait(waitTime, endsOnChange);
     }
 
-    private async ValueTask<IResponseMessage?> WaitForRecordsAsync(FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
+    private async ValueTask<IResponseMessage?> WaitForRecordsAsync(
+        FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
     {
         var started = broker.Time.GetTimestamp();
         using var ownedScope = scope;
@@ -193,7 +213,8 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
 
             var woken = WaitForNextAttemptAsync(scope, wait, connection.Closed);
             // A timeout and a closed connection only end the wait: the next round checks for both.
-            await woken.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await woken.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
 
@@ -237,9 +258,12 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         return response;
     }
 
-    private void AddPartition(FetchResponse response, FetchPartitionState state, FetchResponse.PartitionData data, RequestContext context)
+    private void AddPartition(
+        FetchResponse response, FetchPartitionState state, FetchResponse.PartitionData data, RequestContext context)
     {
-        if (response.Responses is not [.., var topic] || topic.TopicId != state.Key.TopicId || topic.Topic != state.Key.Topic)
+        if (response.Responses is not [.., var topic]
+            || topic.TopicId != state.Key.TopicId
+            || topic.Topic != state.Key.Topic)
         {
             topic = new() { TopicId = state.Key.TopicId, Topic = state.Key.Topic };
             response.Responses.Add(topic);
@@ -272,7 +296,13 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             && broker.EndPointOf(leader, context.Connection.ListenerName) is { } endPoint)
         {
             response.NodeEndpoints.Add(
-                new() { NodeId = leader, Host = endPoint.Host, Port = endPoint.Port, Rack = broker.Image.Brokers[leader].Rack });
+                new()
+                {
+                    NodeId = leader,
+                    Host = endPoint.Host,
+                    Port = endPoint.Port,
+                    Rack = broker.Image.Brokers[leader].Rack,
+                });
         }
     }
 
@@ -281,7 +311,9 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     /// <param name="IsHurried">A later request of the connection waits for this fetch.</param>
     private readonly record struct Attempt(TimeSpan Remaining, bool IsFirst, bool IsHurried);
 
-    /// <summary>How long a fetch waits before its next attempt, and whether a change of its partitions ends that wait.</summary>
+    /// <summary>
+    /// How long a fetch waits before its next attempt, and whether a change of its partitions ends that wait.
+    /// </summary>
     private readonly record struct Wait(TimeSpan Time, bool EndsOnChange)
     {
         public bool IsOver => Time <= TimeSpan.Zero;

@@ -6,12 +6,16 @@ namespace Milena.Broker.Fetching;
 
 /// <param name="Client">The client's request context. The client sees only what it may read.</param>
 /// <param name="MinBytes">
-/// A fetch that finds less waits for as long as the client lets it. Never above <paramref name="MaxBytes"/>, or every fetch would wait.
+/// A fetch that finds less waits for as long as the client lets it. Never above <paramref name="MaxBytes"/>, or every
+/// fetch would wait.
 /// </param>
-/// <param name="MaxBytes">The limit for all partitions together. The first batch is returned even if it is larger (KIP-74).</param>
+/// <param name="MaxBytes">
+/// The limit for all partitions together. The first batch is returned even if it is larger (KIP-74).
+/// </param>
 /// <param name="ReadCommitted">Only what is below the last stable offset.</param>
 /// <param name="Follower">The fetching follower, which may read the whole log; null for a consumer.</param>
-public readonly record struct FetchLimits(RequestContext Client, int MinBytes, int MaxBytes, bool ReadCommitted, FetchingFollower? Follower)
+public readonly record struct FetchLimits(
+    RequestContext Client, int MinBytes, int MaxBytes, bool ReadCommitted, FetchingFollower? Follower)
 {
     private const short SnapshotIdVersion = 12;
 

@@ -1,11 +1,14 @@
 namespace Milena.Broker.Fetching;
 
-/// <summary>Decides whether a follower's fetch that found little is served at once, or a little later with more records.</summary>
+/// <summary>
+/// Decides whether a follower's fetch that found little is served at once, or a little later with more records.
+/// </summary>
 /// <remarks>
-/// A response costs both nodes about the same for one small batch as for ten. So when batches come from many producers, responses are sent at most
-/// once per pause. A pause gains nothing from a producer that waits for each acknowledgement: after a few such pauses the next responses are sent at
-/// once, twice as many each time. A response with only a new high watermark waits twice as long, because the next batch usually carries it; that
-/// batch is not delayed. A session has one fetch in flight at a time; a second one could only disturb the timing.
+/// A response costs both nodes about the same for one small batch as for ten. So when batches come from many producers,
+/// responses are sent at most once per pause. A pause gains nothing from a producer that waits for each
+/// acknowledgement: after a few such pauses the next responses are sent at once, twice as many each time. A response
+/// with only a new high watermark waits twice as long, because the next batch usually carries it; that batch is not
+/// delayed. A session has one fetch in flight at a time; a second one could only disturb the timing.
 /// </remarks>
 /// <param name="pause">The least time between two responses that carry little; zero for none.</param>
 public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
@@ -16,11 +19,14 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     /// <summary>The precision of timers. A shorter pause is skipped.</summary>
     private static readonly TimeSpan TimerResolution = TimeSpan.FromMilliseconds(0.3);
 
-    /// <summary>The number of useless pauses in a row that is tolerated. When batches arrive at random, some pauses catch none.</summary>
+    /// <summary>
+    /// The number of useless pauses in a row that is tolerated. When batches arrive at random, some pauses catch none.
+    /// </summary>
     private const int MaxUselessPauses = 3;
 
     /// <summary>
-    /// The most responses that are sent at once before a pause is tried again. Fewer than one in a hundred is then delayed in vain.
+    /// The most responses that are sent at once before a pause is tried again. Fewer than one in a hundred is then
+    /// delayed in vain.
     /// </summary>
     private const int MaxSkippedPauses = 128;
 

@@ -14,10 +14,15 @@ public sealed class FetchReadResult : IDisposable
     /// <summary>Some records were only measured, so this result cannot be sent.</summary>
     internal bool HasUnreadRecords { get; private set; }
 
-    /// <summary>Bytes that are readable but did not fit. They count toward the fetch's minimum, because waiting would not make them fit.</summary>
+    /// <summary>
+    /// Bytes that are readable but did not fit. They count toward the fetch's minimum, because waiting would not make
+    /// them fit.
+    /// </summary>
     public long WithheldBytes { get; set; }
 
-    /// <summary>A partition was read in an older segment. A read never crosses segments, so waiting for more is useless.</summary>
+    /// <summary>
+    /// A partition was read in an older segment. A read never crosses segments, so waiting for more is useless.
+    /// </summary>
     public bool HasLaterSegment { get; set; }
 
     public bool HasErrors { get; set; }
@@ -25,11 +30,15 @@ public sealed class FetchReadResult : IDisposable
     /// <summary>A replica is closer to the consumer, which must learn that at once.</summary>
     public bool HasPreferredReplica { get; set; }
 
-    /// <summary>The result has tiered records. They are loaded piece by piece and only on request, so waiting for more is useless.</summary>
+    /// <summary>
+    /// The result has tiered records. They are loaded piece by piece and only on request, so waiting for more is
+    /// useless.
+    /// </summary>
     public bool HasTiered { get; set; }
 
     /// <summary>
-    /// The follower's high watermark or log start offset is out of date. It must learn the new one soon, because it may become the leader.
+    /// The follower's high watermark or log start offset is out of date. It must learn the new one soon, because it may
+    /// become the leader.
     /// </summary>
     public bool HasNewOffsets { get; set; }
 

@@ -5,27 +5,40 @@ using Milena.Storage;
 
 namespace Milena.Broker.Fetching;
 
-/// <summary>Reads the partitions of a fetch from their logs, in order, within its limits. Copies no record bytes.</summary>
+/// <summary>
+/// Reads the partitions of a fetch from their logs, in order, within its limits. Copies no record bytes.
+/// </summary>
 public sealed class FetchReader(BrokerContext broker)
 {
     private readonly RackAwareReplicaSelector _selector = new(broker);
 
-    /// <param name="isFirstRead">True for the first read of a fetch. Only then is the follower's position reported to the replica.</param>
-    public FetchReadResult Read(IReadOnlyCollection<FetchPartitionState> partitions, in FetchLimits limits, bool isFirstRead)
+    /// <param name="isFirstRead">
+    /// True for the first read of a fetch. Only then is the follower's position reported to the replica.
+    /// </param>
+    public FetchReadResult Read(
+        IReadOnlyCollection<FetchPartitionState> partitions, in FetchLimits limits, bool isFirstRead)
     {
         var result = new FetchReadResult();
         var remainingBytes = (long)limits.MaxBytes;
         foreach (var state in partitions)
         {
-            var data = new FetchResponse.PartitionData { PartitionIndex = state.Key.Partition, HighWatermark = -1, Records = Records.Empty };
-            var budget = new ReadBudget((int)Math.Min(remainingBytes, state.MaxBytes), AtLeastOneBatch: result.Bytes == 0 && !limits.IsOverQuota);
+            var data = new FetchResponse.PartitionData
+            {
+                PartitionIndex = state.Key.Partition,
+                HighWatermark = -1,
+                Records = Records.Empty,
+            };
+            var budget = new ReadBudget(
+                (int)Math.Min(remainingBytes, state.MaxBytes),
+                AtLeastOneBatch: result.Bytes == 0 && !limits.IsOverQuota);
             try
             {
                 data.ErrorCode = ReadPartition(state, data, limits, budget, isFirstRead);
             }
             catch (LogIOException)
             {
-                // The disk failure was already reported where it happened. Other partitions may be on another disk, so continue with them.
+                // The disk failure was already reported where it happened. Other partitions may be on another disk, so
+                // continue with them.
                 data.ErrorCode = ErrorCode.KafkaStorageError;
             }
 
@@ -42,7 +55,8 @@ public sealed class FetchReader(BrokerContext broker)
         var replicas = new List<Replica>();
         foreach (var state in partitions)
         {
-            if (FindReadableReplica(state, limits, out _) == ErrorCode.None && broker.Replicas.Find(state.Key.Resolve(broker)) is { } replica)
+            if (FindReadableReplica(state, limits, out _) == ErrorCode.None
+                && broker.Replicas.Find(state.Key.Resolve(broker)) is { } replica)
             {
                 replicas.Add(replica);
             }
@@ -51,7 +65,10 @@ public sealed class FetchReader(BrokerContext broker)
         return replicas;
     }
 
-    /// <summary>Counts a response that is being sent. Bytes of throttled partitions that go to a follower count toward the throttle.</summary>
+    /// <summary>
+    /// Counts a response that is being sent. Bytes of throttled partitions that go to a follower count toward the
+    /// throttle.
+    /// </summary>
     public void CountSent(FetchReadResult result, bool isToFollower)
     {
         var traffic = broker.Replicas.Traffic;
@@ -65,20 +82,26 @@ public sealed class FetchReader(BrokerContext broker)
             }
             else if (isKnown && !data.Records.IsEmpty)
             {
-                broker.Replicas.LeaderThrottle.Record(new TopicPartition(topic, state.Key.Partition), data.Records.Length);
+                broker.Replicas.LeaderThrottle.Record(
+                    new TopicPartition(topic, state.Key.Partition), data.Records.Length);
                 traffic.SentToFollower(topic, data.Records.Length);
             }
         }
     }
 
     private ErrorCode ReadPartition(
-        FetchPartitionState state, FetchResponse.PartitionData data, in FetchLimits limits, ReadBudget budget, bool isFirstRead)
+        FetchPartitionState state,
+        FetchResponse.PartitionData data,
+        in FetchLimits limits,
+        ReadBudget budget,
+        bool isFirstRead)
     {
         state.BeginRead();
         var error = FindReadableReplica(state, limits, out var replica);
         if (error != ErrorCode.None)
         {
-            if (error is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.TopicAuthorizationFailed))
+            if (error is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId
+                or ErrorCode.TopicAuthorizationFailed))
             {
                 data.AbortedTransactions = null;
             }
@@ -128,15 +151,17 @@ public sealed class FetchReader(BrokerContext broker)
     }
 
     /// <summary>
-    /// Checks that the follower is an assigned replica with its current broker epoch. Only then may it read uncommitted records and report its
-    /// position.
+    /// Checks that the follower is an assigned replica with its current broker epoch. Only then may it read uncommitted
+    /// records and report its position.
     /// </summary>
     private (ErrorCode Error, bool IsInSync) CheckFollower(FetchingFollower follower, FetchPartitionState state)
     {
         var partition = state.Key.Resolve(broker);
-        if (broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not { } assigned || !assigned.Replicas.Contains(follower.BrokerId))
+        if (broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not { } assigned
+            || !assigned.Replicas.Contains(follower.BrokerId))
         {
-            // A follower with a leader epoch may know an assignment that this broker has not seen yet, so it gets an error that it retries.
+            // A follower with a leader epoch may know an assignment that this broker has not seen yet, so it gets an
+            // error that it retries.
             var error = state.CurrentLeaderEpoch >= 0 ? ErrorCode.UnknownLeaderEpoch : ErrorCode.NotLeaderOrFollower;
             return (error, IsInSync: false);
         }

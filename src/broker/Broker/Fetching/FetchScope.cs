@@ -2,7 +2,9 @@ using Milena.Replication;
 
 namespace Milena.Broker.Fetching;
 
-/// <summary>The partitions that one fetch reads, and the signal to read them again. Disposed when the fetch is served.</summary>
+/// <summary>
+/// The partitions that one fetch reads, and the signal to read them again. Disposed when the fetch is served.
+/// </summary>
 internal interface IFetchScope : IDisposable
 {
     IReadOnlyCollection<FetchPartitionState> Partitions { get; }
@@ -17,7 +19,8 @@ internal interface IFetchScope : IDisposable
 }
 
 /// <summary>A consumer's fetch: all partitions that it names, or its session has.</summary>
-internal sealed class NamedPartitions(IReadOnlyList<FetchPartitionState> partitions, FetchReader reader, FetchLimits limits) : IFetchScope
+internal sealed class NamedPartitions(
+    IReadOnlyList<FetchPartitionState> partitions, FetchReader reader, FetchLimits limits) : IFetchScope
 {
     private IReadOnlyList<Replica> _replicas = [];
 
@@ -57,7 +60,8 @@ internal sealed class NamedPartitions(IReadOnlyList<FetchPartitionState> partiti
 }
 
 /// <summary>
-/// A follower's fetch in a session: the partitions that it names, and those that changed since its last fetch or change while it waits.
+/// A follower's fetch in a session: the partitions that it names, and those that changed since its last fetch or change
+/// while it waits.
 /// </summary>
 internal sealed class ChangedPartitions(ReadyPartitions ready) : IFetchScope
 {
@@ -82,7 +86,8 @@ internal sealed class ChangedPartitions(ReadyPartitions ready) : IFetchScope
     public void Dispose()
     {
         // Served partitions go last, so that a partition that is far behind does not starve the others in every fetch.
-        foreach (var partition in _partitions.Where(partition => !partition.IsSettled).OrderBy(partition => partition.IsServed))
+        foreach (var partition in _partitions.Where(partition => !partition.IsSettled)
+            .OrderBy(partition => partition.IsServed))
         {
             ready.Add(partition);
         }

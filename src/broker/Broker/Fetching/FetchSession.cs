@@ -28,15 +28,22 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>Where a follower's own log starts; -1 for consumers.</summary>
     public long LogStartOffset { get; private set; } = -1;
 
-    /// <summary>In a follower's session: the subscription to the replica's changes. Null until a read has found the replica.</summary>
+    /// <summary>
+    /// In a follower's session: the subscription to the replica's changes. Null until a read has found the replica.
+    /// </summary>
     public PartitionWatcher? Watch { get; set; }
 
-    /// <summary>In a follower's session: the partition must be read. <see cref="ReadyPartitions"/> owns this property and the next one.</summary>
+    /// <summary>
+    /// In a follower's session: the partition must be read. <see cref="ReadyPartitions"/> owns this property and the
+    /// next one.
+    /// </summary>
     public bool IsReady { get; set; }
 
     public bool IsForgotten { get; set; }
 
-    /// <summary>In a follower's session: the partition need not be read again until it changes or the follower names it.</summary>
+    /// <summary>
+    /// In a follower's session: the partition need not be read again until it changes or the follower names it.
+    /// </summary>
     public bool IsSettled { get; set; }
 
     /// <summary>In a follower's session: the last read found records to send.</summary>
@@ -45,10 +52,15 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>The last read found records that exist only in the tiered storage.</summary>
     public bool IsTiered { get; set; }
 
-    /// <summary>The bytes that the last read left out because the first batch did not fit, up to the partition's limit.</summary>
+    /// <summary>
+    /// The bytes that the last read left out because the first batch did not fit, up to the partition's limit.
+    /// </summary>
     public int WithheldBytes { get; set; }
 
-    /// <summary>The bytes that the last read measured instead of reading them; the maximum value if waiting would not add to them.</summary>
+    /// <summary>
+    /// The bytes that the last read measured instead of reading them; the maximum value if waiting would not add to
+    /// them.
+    /// </summary>
     internal int UnreadBytes { get; set; }
 
     /// <summary>The last measurement, from which the next one continues.</summary>
@@ -57,11 +69,15 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     /// <summary>The last read was in a segment that later readable records follow.</summary>
     public bool HasLaterSegment { get; set; }
 
-    /// <summary>How long the leader's throttle holds the partition back, counted from the last read; zero if it is not throttled.</summary>
+    /// <summary>
+    /// How long the leader's throttle holds the partition back, counted from the last read; zero if it is not
+    /// throttled.
+    /// </summary>
     public TimeSpan ThrottleTime { get; set; }
 
     /// <summary>
-    /// The last read found a consumer's offset beyond the log end, while this broker had no recent contact with the metadata quorum.
+    /// The last read found a consumer's offset beyond the log end, while this broker had no recent contact with the
+    /// metadata quorum.
     /// </summary>
     public bool IsAheadOfIsolatedBroker { get; set; }
 
@@ -104,8 +120,8 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
 
     public void MarkSent(FetchResponse.PartitionData data)
     {
-        // After an error the client resets its state of the partition, so the next response must name it in any case. A follower that must
-        // truncate ignores the high watermark.
+        // After an error the client resets its state of the partition, so the next response must name it in any case. A
+        // follower that must truncate ignores the high watermark.
         if (data.ErrorCode != ErrorCode.None || data.DivergingEpoch.Epoch >= 0)
         {
             _sentHighWatermark = -1;
@@ -118,7 +134,9 @@ public sealed class FetchPartitionState(FetchPartitionKey key)
     }
 }
 
-/// <summary>The partitions that one client keeps fetching, so that its requests name only what changes (KIP-227).</summary>
+/// <summary>
+/// The partitions that one client keeps fetching, so that its requests name only what changes (KIP-227).
+/// </summary>
 /// <remarks>Not thread-safe: <see cref="FetchSessions"/> holds its lock around every call.</remarks>
 /// <param name="follower">The broker whose session it is; null for a consumer's.</param>
 /// <param name="nowMs">The current time on a monotonic clock.</param>
@@ -136,7 +154,9 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
 
     public int? Follower => follower;
 
-    /// <summary>The partitions that may have changed; null for a consumer's session, whose partitions are all read each time.</summary>
+    /// <summary>
+    /// The partitions that may have changed; null for a consumer's session, whose partitions are all read each time.
+    /// </summary>
     public ReadyPartitions? Ready => ready;
 
     /// <summary>The epoch that the client's next request must carry.</summary>
@@ -206,7 +226,9 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
     /// <summary>Advances the epoch. It wraps to 1, because 0 asks for a new session.</summary>
     public void Advance() => NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
 
-    /// <summary>A partition that just had records goes to the end, so that a busy one does not starve the others.</summary>
+    /// <summary>
+    /// A partition that just had records goes to the end, so that a busy one does not starve the others.
+    /// </summary>
     public void ServedRecords(FetchPartitionState partition)
     {
         if (_byKey.TryGetValue(partition.Key, out var node))

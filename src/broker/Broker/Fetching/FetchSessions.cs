@@ -5,29 +5,44 @@ namespace Milena.Broker.Fetching;
 
 /// <summary>How one fetch is to be served.</summary>
 /// <param name="Partitions">
-/// The partitions as they were when the fetch began. A second fetch of the same session must not change the list of the first.
+/// The partitions as they were when the fetch began. A second fetch of the same session must not change the list of the
+/// first.
 /// </param>
 /// <param name="Incremental">The response names only partitions that have something new.</param>
 /// <param name="Ready">In a follower's session: the partitions to read, instead of all.</param>
 public readonly record struct FetchPlan(
-    ErrorCode Error, int SessionId, IReadOnlyList<FetchPartitionState> Partitions, bool Incremental, ReadyPartitions? Ready = null)
+    ErrorCode Error,
+    int SessionId,
+    IReadOnlyList<FetchPartitionState> Partitions,
+    bool Incremental,
+    ReadyPartitions? Ready = null)
 {
     public static FetchPlan Reject(ErrorCode error) => new(error, 0, [], Incremental: true);
 }
 
 /// <summary>The fetch sessions of this broker: a bounded number.</summary>
 /// <remarks>
-/// When all slots are taken, the least recently used session is evicted if it has been idle long enough. A follower may always evict a consumer's
-/// session: without a session, a follower names thousands of partitions in each fetch, and a consumer only a few.
+/// When all slots are taken, the least recently used session is evicted if it has been idle long enough. A follower may
+/// always evict a consumer's session: without a session, a follower names thousands of partitions in each fetch, and a
+/// consumer only a few.
 /// </remarks>
-/// <param name="fullScanInterval">How often all partitions of a follower's session are read, even if no change was reported.</param>
-/// <param name="gather">The least time between two responses to a follower that carry little, see <see cref="FetchLinger"/>.</param>
-public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan gather, TimeProvider time, Random random)
+/// <param name="fullScanInterval">
+/// How often all partitions of a follower's session are read, even if no change was reported.
+/// </param>
+/// <param name="gather">
+/// The least time between two responses to a follower that carry little, see <see cref="FetchLinger"/>.
+/// </param>
+public sealed class FetchSessions(
+    int slots, TimeSpan fullScanInterval, TimeSpan gather, TimeProvider time, Random random)
 {
-    /// <summary>Kafka's <c>min.incremental.fetch.session.eviction.ms</c>: a session used more recently keeps its place.</summary>
+    /// <summary>
+    /// Kafka's <c>min.incremental.fetch.session.eviction.ms</c>: a session used more recently keeps its place.
+    /// </summary>
     private static readonly TimeSpan MinIdleToEvict = TimeSpan.FromMinutes(2);
 
-    /// <summary>The longest interval between reads of all partitions of a small session. It is far shorter than the allowed lag.</summary>
+    /// <summary>
+    /// The longest interval between reads of all partitions of a small session. It is far shorter than the allowed lag.
+    /// </summary>
     private static readonly TimeSpan MaxFullScanInterval = TimeSpan.FromSeconds(1);
 
     private const int FullScansPerLag = 4;
@@ -36,7 +51,8 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
     private const int NoSessionId = 0;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<int, (FetchSession Session, LinkedListNode<(int Id, long LastUsed)> Use)> _sessions = [];
+    private readonly Dictionary<int, (FetchSession Session, LinkedListNode<(int Id, long LastUsed)> Use)> _sessions =
+        [];
     private readonly LinkedList<(int Id, long LastUsed)> _lruOrder = new();
     private readonly Dictionary<int, int> _sessionIdByFollower = [];
     private readonly long _started = time.GetTimestamp();
@@ -52,7 +68,9 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
         };
     }
 
-    /// <summary>Up to this interval, a large session is scanned so rarely that it reads one idle partition per millisecond.</summary>
+    /// <summary>
+    /// Up to this interval, a large session is scanned so rarely that it reads one idle partition per millisecond.
+    /// </summary>
     private TimeSpan LargeSessionScanInterval { get; init; }
 
     public int Count
@@ -87,7 +105,9 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
     {
         RemoveSession(request.SessionId);
         var wantsSession = mayHaveSession && request.SessionEpoch == InitialEpoch && request.Topics.Count > 0;
-        if (wantsSession && follower is { } brokerId && _sessionIdByFollower.TryGetValue(brokerId, out var previousSessionId))
+        if (wantsSession
+            && follower is { } brokerId
+            && _sessionIdByFollower.TryGetValue(brokerId, out var previousSessionId))
         {
             // A follower has one connection, so it has lost the connection of its earlier session.
             RemoveSession(previousSessionId);
@@ -149,7 +169,8 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
         }
 
         session.Advance();
-        var scanIntervalMs = Math.Max(fullScanInterval.TotalMilliseconds, Math.Min(session.Count, LargeSessionScanInterval.TotalMilliseconds));
+        var scanIntervalMs = Math.Max(
+            fullScanInterval.TotalMilliseconds, Math.Min(session.Count, LargeSessionScanInterval.TotalMilliseconds));
         session.MarkAllReady(NowMs, (long)scanIntervalMs);
         session.Update(request);
         _lruOrder.Remove(entry.Use);

@@ -4,15 +4,17 @@ using Milena.Replication;
 namespace Milena.Broker.Fetching;
 
 /// <summary>
-/// Chooses a follower for a consumer to read from, like Kafka's rack-aware selector: an in-sync replica in the consumer's rack that has reached the
-/// fetch offset (KIP-392).
+/// Chooses a follower for a consumer to read from, like Kafka's rack-aware selector: an in-sync replica in the
+/// consumer's rack that has reached the fetch offset (KIP-392).
 /// </summary>
 internal sealed class RackAwareReplicaSelector(BrokerContext broker)
 {
     /// <returns>Null if the consumer should stay with this replica, or if this replica is not the leader.</returns>
     public int? Find(Replica replica, long fetchOffset, string rack)
     {
-        if (!replica.Leadership.IsLeader || FindRack(broker.BrokerId) == rack || FindRegistration(replica) is not { } partition)
+        if (!replica.Leadership.IsLeader
+            || FindRack(broker.BrokerId) == rack
+            || FindRegistration(replica) is not { } partition)
         {
             return null;
         }
@@ -45,5 +47,6 @@ internal sealed class RackAwareReplicaSelector(BrokerContext broker)
         return registration.Rack;
     }
 
-    private PartitionRegistration? FindRegistration(Replica replica) => broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition);
+    private PartitionRegistration? FindRegistration(Replica replica) =>
+        broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition);
 }

@@ -6,7 +6,10 @@ using Milena.Storage;
 
 namespace Milena.Broker.Fetching;
 
-/// <summary>Serves this broker's copy of a partition to a broker that repairs its own, whichever of them leads. The API is Milena's own.</summary>
+/// <summary>
+/// Serves this broker's copy of a partition to a broker that repairs its own, whichever of them leads. The API is
+/// Milena's own.
+/// </summary>
 public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler<ReadReplicaRequest>(
     ApiKey.ReadReplica, new(0, 0), [new(Operation.ClusterAction, ResourceType.Cluster)])
 {
@@ -17,7 +20,8 @@ public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ReadReplicaRequest request)
     {
-        var error = broker.FindLeader(request.TopicId, request.PartitionIndex, request.CurrentLeaderEpoch, out var replica);
+        var error = broker.FindLeader(
+            request.TopicId, request.PartitionIndex, request.CurrentLeaderEpoch, out var replica);
         if (replica is null || error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower))
         {
             return ResponseTo(new ReadReplicaResponse { ErrorCode = error });
@@ -39,7 +43,12 @@ public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler
         var response = new ReadReplicaResponse();
         if (request.Offset >= 0)
         {
-            using var slice = log.Read(request.Offset, long.MaxValue, Math.Clamp(request.MaxBytes, 0, MaxBytes), atLeastOneBatch: true, out var info);
+            using var slice = log.Read(
+                request.Offset,
+                long.MaxValue,
+                Math.Clamp(request.MaxBytes, 0, MaxBytes),
+                atLeastOneBatch: true,
+                out var info);
             response.ErrorCode = info.Error;
             response.Batches = slice?.ToArray() ?? [];
         }

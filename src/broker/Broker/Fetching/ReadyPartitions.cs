@@ -4,13 +4,14 @@ namespace Milena.Broker.Fetching;
 
 /// <summary>The partitions of a follower's session that may have changed, in the order of their changes.</summary>
 /// <remarks>
-/// A follower follows thousands of partitions, most of them idle, and fetches thousands of times a second. The cost of a fetch must therefore depend
-/// on the changes since the last one, not on the number of partitions. Thread-safe.
+/// A follower follows thousands of partitions, most of them idle, and fetches thousands of times a second. The cost of
+/// a fetch must therefore depend on the changes since the last one, not on the number of partitions. Thread-safe.
 /// </remarks>
 /// <param name="gathering">Decides how long the session's fetches wait for more records.</param>
 public sealed class ReadyPartitions(FetchLinger gathering)
 {
-    // Lock order: _watchGate, then the lock of a replica's waiters, then _gate. No thread takes them in the opposite order.
+    // Lock order: _watchGate, then the lock of a replica's waiters, then _gate. No thread takes them in the opposite
+    // order.
     private readonly Lock _gate = new();
     private readonly Lock _watchGate = new();
     private readonly Queue<FetchPartitionState> _ready = new();
@@ -34,7 +35,9 @@ public sealed class ReadyPartitions(FetchLinger gathering)
         }
     }
 
-    /// <summary>Marks the partition as ready whenever the replica changes from now on. Call this before reading the partition.</summary>
+    /// <summary>
+    /// Marks the partition as ready whenever the replica changes from now on. Call this before reading the partition.
+    /// </summary>
     public void Watch(FetchPartitionState partition, Replica replica)
     {
         if (ReferenceEquals(partition.Watch?.Replica, replica))
@@ -55,7 +58,8 @@ public sealed class ReadyPartitions(FetchLinger gathering)
     }
 
     /// <summary>
-    /// Removes a partition from the session. If it is added again it gets a new state, and nothing may be served for the old one.
+    /// Removes a partition from the session. If it is added again it gets a new state, and nothing may be served for
+    /// the old one.
     /// </summary>
     public void Forget(FetchPartitionState partition)
     {

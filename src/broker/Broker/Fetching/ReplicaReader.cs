@@ -8,7 +8,9 @@ using Milena.Storage;
 namespace Milena.Broker.Fetching;
 
 /// <summary>How much one partition may add to a response.</summary>
-/// <param name="AtLeastOneBatch">True while the response has no records: its first batch may exceed the limit (KIP-74).</param>
+/// <param name="AtLeastOneBatch">
+/// True while the response has no records: its first batch may exceed the limit (KIP-74).
+/// </param>
 internal readonly record struct ReadBudget(int MaxBytes, bool AtLeastOneBatch);
 
 /// <summary>One read of one replica, for a client that may read it. It fills in <paramref name="data"/>.</summary>
@@ -29,7 +31,8 @@ internal readonly struct ReplicaReader(
 
     private bool IsConsumer => limits.Follower is null;
 
-    private PartitionRegistration? Registration => broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition);
+    private PartitionRegistration? Registration =>
+        broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition);
 
     /// <param name="isFirstRead">True if a follower's position is to be reported to the replica.</param>
     public ErrorCode Read(bool isFirstRead)
@@ -61,9 +64,11 @@ internal readonly struct ReplicaReader(
         }
 
         if (IsConsumer && offset > _log.LogEndOffset
-            && ReadOnlyTopics.CanWaitBeyondLogEnd(broker.Image, replica.Id.TopicId, checksEpochs: state.CurrentLeaderEpoch >= 0))
+            && ReadOnlyTopics.CanWaitBeyondLogEnd(
+                broker.Image, replica.Id.TopicId, checksEpochs: state.CurrentLeaderEpoch >= 0))
         {
-            // A consumer that has moved here may be ahead of the mirror. It waits, because OFFSET_OUT_OF_RANGE would reset its offset.
+            // A consumer that has moved here may be ahead of the mirror. It waits, because OFFSET_OUT_OF_RANGE would
+            // reset its offset.
             return ErrorCode.None;
         }
 
@@ -86,8 +91,8 @@ internal readonly struct ReplicaReader(
             return ErrorCode.None;
         }
 
-        // Do not throttle a follower that has all committed records: it may be in the ISR before the metadata says so, and the high watermark waits
-        // for it.
+        // Do not throttle a follower that has all committed records: it may be in the ISR before the metadata says so,
+        // and the high watermark waits for it.
         if (!IsConsumer && !isInSync && state.FetchOffset < _highWatermark)
         {
             state.ThrottleTime = broker.Replicas.LeaderThrottle.PauseOf(replica.TopicPartition);
@@ -122,7 +127,10 @@ internal readonly struct ReplicaReader(
         return ErrorCode.OffsetOutOfRange;
     }
 
-    /// <summary>Where the client's log diverges from the local log below its fetch offset. The client must then truncate first (KIP-595).</summary>
+    /// <summary>
+    /// Where the client's log diverges from the local log below its fetch offset. The client must then truncate first
+    /// (KIP-595).
+    /// </summary>
     private (int Epoch, long EndOffset)? FindDivergence()
     {
         if (state.LastFetchedEpoch < 0)
@@ -130,8 +138,11 @@ internal readonly struct ReplicaReader(
             return null;
         }
 
-        // Only damage gives a follower's batch an epoch that has not begun yet. An unknown epoch in the response would not make it truncate.
-        var isFutureEpoch = !IsConsumer && state.CurrentLeaderEpoch >= 0 && state.LastFetchedEpoch > state.CurrentLeaderEpoch;
+        // Only damage gives a follower's batch an epoch that has not begun yet. An unknown epoch in the response would
+        // not make it truncate.
+        var isFutureEpoch = !IsConsumer
+            && state.CurrentLeaderEpoch >= 0
+            && state.LastFetchedEpoch > state.CurrentLeaderEpoch;
         var requestedEpoch = state.LastFetchedEpoch;
         if (isFutureEpoch && replica.History.Epochs.Latest is { } latestEpoch)
         {
@@ -148,10 +159,12 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// Reads records that exist only in the tiered storage. If they are still being loaded, the result is empty, and the fetch is woken when they
-    /// arrive.
+    /// Reads records that exist only in the tiered storage. If they are still being loaded, the result is empty, and
+    /// the fetch is woken when they arrive.
     /// </summary>
-    /// <returns>Null if no record precedes the local log. <paramref name="offset"/> has then moved to the local log start.</returns>
+    /// <returns>
+    /// Null if no record precedes the local log. <paramref name="offset"/> has then moved to the local log start.
+    /// </returns>
     private ErrorCode? ReadTier(ref long offset)
     {
         if (!replica.Leadership.IsLeader)
@@ -163,7 +176,8 @@ internal readonly struct ReplicaReader(
 
         if (replica.Tier is not { } tier)
         {
-            // The partition's start is not known yet. Return nothing, because OFFSET_OUT_OF_RANGE would make the consumer reset its offset.
+            // The partition's start is not known yet. Return nothing, because OFFSET_OUT_OF_RANGE would make the
+            // consumer reset its offset.
             broker.Replicas.Tiers?.WakeUp();
             return ErrorCode.None;
         }
@@ -187,7 +201,12 @@ internal readonly struct ReplicaReader(
         if (limits.ReadCommitted)
         {
             data.AbortedTransactions = [.. tierRead.Aborted
-                .Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
+                .Select(
+                    aborted => new FetchResponse.AbortedTransaction
+                    {
+                        ProducerId = aborted.ProducerId,
+                        FirstOffset = aborted.FirstOffset,
+                    })];
         }
 
         return ErrorCode.None;
@@ -196,7 +215,8 @@ internal readonly struct ReplicaReader(
     private static ReadOnlyMemory<byte> TrimPartialBatch(ReadOnlyMemory<byte> batches)
     {
         var end = 0;
-        while (RecordBatchHeader.TryRead(batches.Span[end..], out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length - end)
+        while (RecordBatchHeader.TryRead(batches.Span[end..], out var header) == ErrorCode.None
+            && header.SizeInBytes <= batches.Length - end)
         {
             end += header.SizeInBytes;
         }
@@ -205,8 +225,9 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// The error for a consumer's offset beyond the log end. OFFSET_OUT_OF_RANGE makes the consumer reset its offset, so only a broker that is sure
-    /// to lead may return it. A follower may lack committed records, and so may a former leader that is, or recently was, cut off.
+    /// The error for a consumer's offset beyond the log end. OFFSET_OUT_OF_RANGE makes the consumer reset its offset,
+    /// so only a broker that is sure to lead may return it. A follower may lack committed records, and so may a former
+    /// leader that is, or recently was, cut off.
     /// </summary>
     private ErrorCode RejectBeyondLogEnd()
     {
@@ -218,7 +239,8 @@ internal readonly struct ReplicaReader(
 
         var leadership = replica.Leadership;
         if (leadership.IsLeader
-            && broker.Image.FindTopic(replica.TopicPartition.Topic)?.Find(replica.TopicPartition.Partition)?.LeaderEpoch == leadership.Epoch)
+            && broker.Image.FindTopic(replica.TopicPartition.Topic)?.Find(replica.TopicPartition.Partition)?.LeaderEpoch
+                == leadership.Epoch)
         {
             return ErrorCode.OffsetOutOfRange;
         }
@@ -228,8 +250,8 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// Reports the fetch offset of a follower whose log is a prefix of the local log: it proved that with the epoch of its last batch, or it has no
-    /// batch at or after the local log start.
+    /// Reports the fetch offset of a follower whose log is a prefix of the local log: it proved that with the epoch of
+    /// its last batch, or it has no batch at or after the local log start.
     /// </summary>
     private void ReportFollowerPosition()
     {
@@ -244,7 +266,12 @@ internal readonly struct ReplicaReader(
             // Pass the leader epoch that was checked: the result is void if the replica has left that epoch meanwhile.
             replica.Actor.Tell(
                 new ReplicaActor.FollowerFetched(
-                    follower.BrokerId, follower.BrokerEpoch, state.CurrentLeaderEpoch, state.FetchOffset, state.LogStartOffset, _log.LogEndOffset),
+                    follower.BrokerId,
+                    follower.BrokerEpoch,
+                    state.CurrentLeaderEpoch,
+                    state.FetchOffset,
+                    state.LogStartOffset,
+                    _log.LogEndOffset),
                 ActorRefs.NoSender);
         }
     }
@@ -312,10 +339,16 @@ internal readonly struct ReplicaReader(
         if (limits.ReadCommitted)
         {
             data.AbortedTransactions = [.. log.AbortedTransactions(offset, sliceEnd)
-                .Select(aborted => new FetchResponse.AbortedTransaction { ProducerId = aborted.ProducerId, FirstOffset = aborted.FirstOffset })];
+                .Select(
+                    aborted => new FetchResponse.AbortedTransaction
+                    {
+                        ProducerId = aborted.ProducerId,
+                        FirstOffset = aborted.FirstOffset,
+                    })];
             if (log.FirstSegmentOffset > segmentBaseOffset)
             {
-                // The segment was deleted meanwhile, together with its list of aborted transactions. The next read finds the new log start.
+                // The segment was deleted meanwhile, together with its list of aborted transactions. The next read
+                // finds the new log start.
                 slice.Dispose();
                 data.Records = default;
                 data.AbortedTransactions = [];
@@ -330,7 +363,8 @@ internal readonly struct ReplicaReader(
     {
         if (limits.IsLimitedByQuota)
         {
-            return log.ReadWholeBatches(offset, end, budget.MaxBytes, maxRecords: null, budget.AtLeastOneBatch, out info);
+            return log.ReadWholeBatches(
+                offset, end, budget.MaxBytes, maxRecords: null, budget.AtLeastOneBatch, out info);
         }
 
         return log.Read(offset, end, budget.MaxBytes, budget.AtLeastOneBatch, out info);
@@ -351,8 +385,9 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// Notes whether a follower's session may skip the partition until it changes. An out-of-sync follower is never settled: it may become eligible
-    /// for the ISR without any event on this partition, when its broker is unfenced or a rejection expires.
+    /// Notes whether a follower's session may skip the partition until it changes. An out-of-sync follower is never
+    /// settled: it may become eligible for the ISR without any event on this partition, when its broker is unfenced or
+    /// a rejection expires.
     /// </summary>
     private void UpdateSettledState(long end)
     {
@@ -362,8 +397,9 @@ internal readonly struct ReplicaReader(
     }
 
     /// <summary>
-    /// The error for a damaged batch. Clients retry KAFKA_STORAGE_ERROR, while the log is checked or another replica takes over. Only the last copy
-    /// returns CORRUPT_MESSAGE, and names the end of the damage in a field that Kafka's consumers ignore.
+    /// The error for a damaged batch. Clients retry KAFKA_STORAGE_ERROR, while the log is checked or another replica
+    /// takes over. Only the last copy returns CORRUPT_MESSAGE, and names the end of the damage in a field that Kafka's
+    /// consumers ignore.
     /// </summary>
     private ErrorCode RejectDamaged(long offset)
     {
@@ -381,7 +417,10 @@ internal readonly struct ReplicaReader(
         return ErrorCode.CorruptMessage;
     }
 
-    /// <summary>Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the metadata log.</summary>
+    /// <summary>
+    /// Reports to a follower up to which offset tombstones are removed, in a field that Kafka uses only for the
+    /// metadata log.
+    /// </summary>
     private void AddPurgedOffset(Log log)
     {
         if (IsConsumer || !limits.CarriesSnapshotId)

@@ -6,14 +6,20 @@ using Milena.Security;
 namespace Milena.Broker.Groups;
 
 /// <summary>
-/// ConsumerGroupHeartbeat: members join, stay in and leave consumer groups. They must be allowed to describe the topics that they name.
+/// ConsumerGroupHeartbeat: members join, stay in and leave consumer groups. They must be allowed to describe the topics
+/// that they name.
 /// </summary>
-public sealed class ConsumerGroupHeartbeatHandler(GroupRouting routing) : GuardedApiHandler<ConsumerGroupHeartbeatRequest>(
-    ApiKey.ConsumerGroupHeartbeat, new(0, 1), [new(Operation.Read, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+public sealed class ConsumerGroupHeartbeatHandler(GroupRouting routing)
+    : GuardedApiHandler<ConsumerGroupHeartbeatRequest>(
+        ApiKey.ConsumerGroupHeartbeat,
+        new(0, 1),
+        [new(Operation.Read, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ConsumerGroupHeartbeatRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ConsumerGroupHeartbeatRequest request)
     {
-        if (request.SubscribedTopicNames?.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic))) == true)
+        if (request.SubscribedTopicNames?.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic)))
+            == true)
         {
             return new ConsumerGroupHeartbeatResponse { ErrorCode = ErrorCode.TopicAuthorizationFailed };
         }
@@ -38,11 +44,17 @@ public sealed class ConsumerGroupHeartbeatHandler(GroupRouting routing) : Guarde
         new ConsumerGroupHeartbeatResponse { ErrorCode = error };
 }
 
-/// <summary>Describes consumer groups, each by its own coordinator. A group with topics that the client may not see is not described.</summary>
+/// <summary>
+/// Describes consumer groups, each by its own coordinator. A group with topics that the client may not see is not
+/// described.
+/// </summary>
 public sealed class ConsumerGroupDescribeHandler(GroupRouting routing) : ApiHandler<ConsumerGroupDescribeRequest>(
-    ApiKey.ConsumerGroupDescribe, new(0, 1), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+    ApiKey.ConsumerGroupDescribe,
+    new(0, 1),
+    [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ConsumerGroupDescribeRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ConsumerGroupDescribeRequest request)
     {
         var groups = await routing.DescribeAsync(
             context,
@@ -68,8 +80,9 @@ public sealed class ConsumerGroupDescribeHandler(GroupRouting routing) : ApiHand
         return new ConsumerGroupDescribeResponse { Groups = groups };
     }
 
-    private static IEnumerable<string> GetAssignedTopics(ConsumerGroupDescribeResponse.DescribedGroup group) => group.Members
-        .SelectMany(member => member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions))
-        .Select(topic => topic.TopicName)
-        .Distinct();
+    private static IEnumerable<string> GetAssignedTopics(ConsumerGroupDescribeResponse.DescribedGroup group) =>
+        group.Members
+            .SelectMany(member => member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions))
+            .Select(topic => topic.TopicName)
+            .Distinct();
 }

@@ -6,11 +6,17 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Reads and sets the offsets of groups for a mirror, with the rights that a commit takes. The API is Milena's own.</summary>
-public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting routing) : ApiHandler<CopyGroupOffsetsRequest>(
-    ApiKey.CopyGroupOffsets, new(0, 0), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+/// <summary>
+/// Reads and sets the offsets of groups for a mirror, with the rights that a commit takes. The API is Milena's own.
+/// </summary>
+public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting routing)
+    : ApiHandler<CopyGroupOffsetsRequest>(
+        ApiKey.CopyGroupOffsets,
+        new(0, 0),
+        [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CopyGroupOffsetsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, CopyGroupOffsetsRequest request)
     {
         var groupErrors = context.TakeRejected(request.Groups, Operation.Read, group => Resource.Group(group.GroupId))
             .Select(group => CreateErrorResult(group, ErrorCode.GroupAuthorizationFailed))
@@ -29,7 +35,8 @@ public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting r
             group.Offsets.RemoveAll(offset => !context.WouldAllow(Operation.Read, Resource.Topic(offset.Topic)));
         }
 
-        var topicErrors = groupsWithDeniedTopics.Select(group => CreateErrorResult(group, ErrorCode.TopicAuthorizationFailed));
+        var topicErrors = groupsWithDeniedTopics.Select(
+            group => CreateErrorResult(group, ErrorCode.TopicAuthorizationFailed));
         return new CopyGroupOffsetsResponse { Groups = [.. groups, .. groupErrors, .. topicErrors] };
     }
 
@@ -40,6 +47,7 @@ public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting r
         return topicIds.All(id => context.Allows(Operation.Read, Resource.Topic(image.FindTopic(id)?.Name ?? "")));
     }
 
-    private static CopyGroupOffsetsResponse.CopiedGroup CreateErrorResult(CopyGroupOffsetsRequest.GroupChanges group, ErrorCode error) =>
+    private static CopyGroupOffsetsResponse.CopiedGroup CreateErrorResult(
+        CopyGroupOffsetsRequest.GroupChanges group, ErrorCode error) =>
         new() { GroupId = group.GroupId, ErrorCode = error };
 }

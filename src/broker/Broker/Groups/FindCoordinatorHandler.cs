@@ -7,10 +7,16 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Finds the broker that coordinates a group or a transactional id. Creates the coordinators' topic at its first use.</summary>
+/// <summary>
+/// Finds the broker that coordinates a group or a transactional id. Creates the coordinators' topic at its first use.
+/// </summary>
 /// <param name="shares">Null for a broker without share groups.</param>
 public sealed class FindCoordinatorHandler(
-    BrokerContext broker, GroupRouting groups, TransactionRouting transactions, TopicAutoCreation autoCreation, ShareStates? shares = null)
+    BrokerContext broker,
+    GroupRouting groups,
+    TransactionRouting transactions,
+    TopicAutoCreation autoCreation,
+    ShareStates? shares = null)
     : ApiHandler<FindCoordinatorRequest>(
         ApiKey.FindCoordinator,
         new(0, 6),
@@ -34,7 +40,8 @@ public sealed class FindCoordinatorHandler(
     /// <param name="Topic">The topic that holds the coordinators' state.</param>
     private sealed record Kind(string Topic, ResourceType Resource, Func<string, TopicPartition?> PartitionOf);
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FindCoordinatorRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, FindCoordinatorRequest request)
     {
         var keys = context.ApiVersion >= BatchVersion ? request.CoordinatorKeys : [request.Key];
         var coordinators = await FindCoordinatorsAsync(context, request.KeyType, keys);
@@ -107,7 +114,8 @@ public sealed class FindCoordinatorHandler(
         return errorByTopic[topic];
     }
 
-    private FindCoordinatorResponse.Coordinator FindCoordinator(RequestContext context, Kind kind, string key, ErrorCode creationError)
+    private FindCoordinatorResponse.Coordinator FindCoordinator(
+        RequestContext context, Kind kind, string key, ErrorCode creationError)
     {
         var error = AuthorizeKey(context, kind, key);
         if (error != ErrorCode.None)
@@ -117,19 +125,23 @@ public sealed class FindCoordinatorHandler(
 
         if (creationError != ErrorCode.None || kind.PartitionOf(key) is not { } partition)
         {
-            return CreateErrorResult(key, ErrorCode.CoordinatorNotAvailable, $"The topic {kind.Topic} cannot be made yet.");
+            return CreateErrorResult(
+                key, ErrorCode.CoordinatorNotAvailable, $"The topic {kind.Topic} cannot be made yet.");
         }
 
         var leader = broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader ?? -1;
         if (leader == broker.BrokerId && broker.Replicas.Contact.IsLost)
         {
             return CreateErrorResult(
-                key, ErrorCode.CoordinatorNotAvailable, "This broker hears nothing of the metadata quorum; others may know the coordinator now.");
+                key,
+                ErrorCode.CoordinatorNotAvailable,
+                "This broker hears nothing of the metadata quorum; others may know the coordinator now.");
         }
 
         if (broker.EndPointOf(leader, context.Connection.ListenerName) is not { } endPoint)
         {
-            return CreateErrorResult(key, ErrorCode.CoordinatorNotAvailable, $"The partition {partition} has no leader.");
+            return CreateErrorResult(
+                key, ErrorCode.CoordinatorNotAvailable, $"The partition {partition} has no leader.");
         }
 
         return new() { Key = key, NodeId = leader, Host = endPoint.Host, Port = endPoint.Port };

@@ -9,7 +9,8 @@ namespace Milena.Broker.Groups;
 public sealed class DescribeGroupsHandler(GroupRouting routing) : ApiHandler<DescribeGroupsRequest>(
     ApiKey.DescribeGroups, new(0, 6), [new(Operation.Describe, ResourceType.Group)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeGroupsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeGroupsRequest request)
     {
         var groups = await routing.DescribeAsync(
             context,
@@ -31,7 +32,9 @@ public sealed class DescribeGroupsHandler(GroupRouting routing) : ApiHandler<Des
 
 /// <summary>Lists the groups that this broker coordinates.</summary>
 public sealed class ListGroupsHandler(GroupRouting routing) : ApiHandler<ListGroupsRequest>(
-    ApiKey.ListGroups, new(0, 5), [new(Operation.Describe, ResourceType.Cluster), new(Operation.Describe, ResourceType.Group)])
+    ApiKey.ListGroups,
+    new(0, 5),
+    [new(Operation.Describe, ResourceType.Cluster), new(Operation.Describe, ResourceType.Group)])
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListGroupsRequest request)
     {
@@ -64,7 +67,8 @@ public sealed class ListGroupsHandler(GroupRouting routing) : ApiHandler<ListGro
 public sealed class DeleteGroupsHandler(GroupRouting routing) : ApiHandler<DeleteGroupsRequest>(
     ApiKey.DeleteGroups, new(0, 2), [new(Operation.Delete, ResourceType.Group)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteGroupsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DeleteGroupsRequest request)
     {
         var groups = request.GroupsNames.Distinct().ToList();
         var rejected = context.TakeRejected(groups, Operation.Delete, Resource.Group);
@@ -85,16 +89,22 @@ public sealed class DeleteGroupsHandler(GroupRouting routing) : ApiHandler<Delet
 }
 
 /// <summary>Deletes committed offsets of topics that exist; the others get an error from this handler.</summary>
-public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routing) : GuardedApiHandler<OffsetDeleteRequest>(
-    ApiKey.OffsetDelete, new(0, 0), [new(Operation.Delete, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routing)
+    : GuardedApiHandler<OffsetDeleteRequest>(
+        ApiKey.OffsetDelete,
+        new(0, 0),
+        [new(Operation.Delete, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, OffsetDeleteRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, OffsetDeleteRequest request)
     {
         var topicErrors = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.Name))
-            .Select(topic => CreateTopicError(topic.Name, topic.Partitions, ErrorCode.TopicAuthorizationFailed)).ToList();
+            .Select(topic => CreateTopicError(topic.Name, topic.Partitions, ErrorCode.TopicAuthorizationFailed))
+            .ToList();
         foreach (var topic in request.Topics)
         {
-            var unknownPartitions = topic.Partitions.FindAll(partition => broker.Image.FindTopic(topic.Name)?.Find(partition.PartitionIndex) is null);
+            var unknownPartitions = topic.Partitions.FindAll(
+                partition => broker.Image.FindTopic(topic.Name)?.Find(partition.PartitionIndex) is null);
             topic.Partitions.RemoveAll(unknownPartitions.Contains);
             if (unknownPartitions.Count > 0)
             {
@@ -127,6 +137,10 @@ public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routi
         {
             Name = topic,
             Partitions = partitions.ConvertAll(
-                partition => new OffsetDeleteResponse.OffsetDeleteResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error }),
+                partition => new OffsetDeleteResponse.OffsetDeleteResponsePartition
+                {
+                    PartitionIndex = partition.PartitionIndex,
+                    ErrorCode = error,
+                }),
         };
 }

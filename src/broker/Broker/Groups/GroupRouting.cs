@@ -7,7 +7,9 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Maps a group to its partition of the offsets topic, and sends requests to the coordinator of that partition.</summary>
+/// <summary>
+/// Maps a group to its partition of the offsets topic, and sends requests to the coordinator of that partition.
+/// </summary>
 public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coordinators)
 {
     /// <summary>Null while the offsets topic does not exist.</summary>
@@ -22,37 +24,49 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     }
 
     /// <summary>The partitions whose coordinators run on this broker.</summary>
-    public IReadOnlyList<TopicPartition> Local => [.. coordinators.All.Where(partition => partition.Topic == TopicNames.ConsumerOffsets)];
+    public IReadOnlyList<TopicPartition> Local =>
+        [.. coordinators.All.Where(partition => partition.Topic == TopicNames.ConsumerOffsets)];
 
     public Task<CoordinatorResult> RequestAsync(RequestContext context, string groupId, IRequestMessage request) =>
         RequestAsync(groupId, CreateCoordinatorRequest(context, request));
 
     /// <summary>
-    /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request that may find topics by a regular expression.
+    /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request that may find topics by a
+    /// regular expression.
     /// </summary>
-    public Task<CoordinatorResult> RequestAsync(RequestContext context, string groupId, IRequestMessage request, Func<string, bool> maySeeTopic) =>
+    public Task<CoordinatorResult> RequestAsync(
+        RequestContext context, string groupId, IRequestMessage request, Func<string, bool> maySeeTopic) =>
         RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { MaySeeTopic = maySeeTopic });
 
     /// <summary>
-    /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request of a group that may lack internal topics.
+    /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request of a group that may lack
+    /// internal topics.
     /// </summary>
     /// <param name="topicsToCreate">As in <see cref="CoordinatorRequest.TopicsToCreate"/>.</param>
     public Task<CoordinatorResult> RequestAsync(
-        RequestContext context, string groupId, IRequestMessage request, List<CreateTopicsRequest.CreatableTopic> topicsToCreate) =>
+        RequestContext context,
+        string groupId,
+        IRequestMessage request,
+        List<CreateTopicsRequest.CreatableTopic> topicsToCreate) =>
         RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { TopicsToCreate = topicsToCreate });
 
-    public Task<CoordinatorResult> RequestAsync(RequestContext context, TopicPartition partition, IRequestMessage request) =>
+    public Task<CoordinatorResult> RequestAsync(
+        RequestContext context, TopicPartition partition, IRequestMessage request) =>
         coordinators.RequestAsync(partition, CreateCoordinatorRequest(context, request));
 
     /// <summary>
-    /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request that is a part of a producer's transaction.
+    /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request that is a part of a
+    /// producer's transaction.
     /// </summary>
     /// <param name="entry">As in <see cref="CoordinatorRequest.Entry"/>.</param>
     public Task<CoordinatorResult> RequestAsync(
         RequestContext context, string groupId, IRequestMessage request, TransactionalProducer producer, long? entry) =>
         RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { Producer = producer, Entry = entry });
 
-    /// <summary>Splits a request for several groups by coordinator partition, sends all parts at once, and collects each group's result.</summary>
+    /// <summary>
+    /// Splits a request for several groups by coordinator partition, sends all parts at once, and collects each group's
+    /// result.
+    /// </summary>
     /// <param name="requestFor">The request for some of the groups.</param>
     /// <param name="partsOf">The parts of a response.</param>
     /// <param name="failed">The part of a group whose coordinator cannot respond.</param>
@@ -96,7 +110,9 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
         return parts;
     }
 
-    /// <summary>Asks the coordinators about the groups that the client may describe. The errors for the other groups come first.</summary>
+    /// <summary>
+    /// Asks the coordinators about the groups that the client may describe. The errors for the other groups come first.
+    /// </summary>
     public async Task<List<TGroup>> DescribeAsync<TResponse, TGroup>(
         RequestContext context,
         List<string> groupIds,
@@ -136,7 +152,8 @@ public sealed class OneGroupHandler<TRequest>(
     GroupRouting routing,
     Func<TRequest, string> groupOf,
     Func<TRequest, short, ErrorCode, IResponseMessage> failed,
-    Func<TRequest, short, ErrorCode>? check = null) : GuardedApiHandler<TRequest>(key, versions, [new(Operation.Read, ResourceType.Group)])
+    Func<TRequest, short, ErrorCode>? check = null)
+    : GuardedApiHandler<TRequest>(key, versions, [new(Operation.Read, ResourceType.Group)])
     where TRequest : class, IRequestMessage
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TRequest request)
@@ -159,7 +176,8 @@ public sealed class OneGroupHandler<TRequest>(
 
     protected override Resource ResourceOf(TRequest request) => Resource.Group(groupOf(request));
 
-    protected override IResponseMessage Reject(TRequest request, short version, ErrorCode error) => failed(request, version, error);
+    protected override IResponseMessage Reject(TRequest request, short version, ErrorCode error) =>
+        failed(request, version, error);
 }
 
 /// <summary>The handlers of membership requests, which differ only in their messages.</summary>
@@ -171,7 +189,11 @@ public static class MembershipHandlers
     public static IEnumerable<IApiHandler> All(GroupRouting routing) =>
     [
         new OneGroupHandler<JoinGroupRequest>(
-            ApiKey.JoinGroup, new(0, 9), routing, request => request.GroupId, (request, version, error) => new JoinGroupResponse
+            ApiKey.JoinGroup,
+            new(0, 9),
+            routing,
+            request => request.GroupId,
+            (request, version, error) => new JoinGroupResponse
             {
                 ErrorCode = error,
                 MemberId = request.MemberId,
@@ -182,7 +204,8 @@ public static class MembershipHandlers
             new(0, 5),
             routing,
             request => request.GroupId,
-            (_, _, error) => new SyncGroupResponse { ErrorCode = ReplaceLoadingError(error, ErrorCode.RebalanceInProgress) },
+            (_, _, error) =>
+                new SyncGroupResponse { ErrorCode = ReplaceLoadingError(error, ErrorCode.RebalanceInProgress) },
             ValidateSyncRequest),
         new OneGroupHandler<HeartbeatRequest>(
             ApiKey.Heartbeat,
@@ -191,14 +214,19 @@ public static class MembershipHandlers
             request => request.GroupId,
             (_, _, error) => new HeartbeatResponse { ErrorCode = ReplaceLoadingError(error, ErrorCode.None) }),
         new OneGroupHandler<LeaveGroupRequest>(
-            ApiKey.LeaveGroup, new(0, 5), routing, request => request.GroupId, (_, _, error) => new LeaveGroupResponse { ErrorCode = error }),
+            ApiKey.LeaveGroup,
+            new(0, 5),
+            routing,
+            request => request.GroupId,
+            (_, _, error) => new LeaveGroupResponse { ErrorCode = error }),
     ];
 
     /// <summary>
-    /// Replaces COORDINATOR_LOAD_IN_PROGRESS, which consumers do not expect in these responses: Java's throws it from poll(), and others end their
-    /// sessions.
+    /// Replaces COORDINATOR_LOAD_IN_PROGRESS, which consumers do not expect in these responses: Java's throws it from
+    /// poll(), and others end their sessions.
     /// </summary>
-    private static ErrorCode ReplaceLoadingError(ErrorCode error, ErrorCode replacement) => error == ErrorCode.CoordinatorLoadInProgress ? replacement : error;
+    private static ErrorCode ReplaceLoadingError(ErrorCode error, ErrorCode replacement) =>
+        error == ErrorCode.CoordinatorLoadInProgress ? replacement : error;
 
     private static ErrorCode ValidateSyncRequest(SyncGroupRequest request, short version)
     {

@@ -8,16 +8,20 @@ namespace Milena.Broker.Groups;
 
 /// <summary>Commits offsets of the partitions that exist; the others get an error from this handler.</summary>
 /// <remarks>
-/// A name may belong to a new topic that this broker has not seen yet, and the offset would then be purged with the former topic. So a commit by name
-/// from outside the group is confirmed only against the controller's latest metadata. Members have fetched their offsets first, which brings the
-/// broker up to date.
+/// A name may belong to a new topic that this broker has not seen yet, and the offset would then be purged with the
+/// former topic. So a commit by name from outside the group is confirmed only against the controller's latest metadata.
+/// Members have fetched their offsets first, which brings the broker up to date.
 /// </remarks>
-public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routing) : GuardedApiHandler<OffsetCommitRequest>(
-    ApiKey.OffsetCommit, new(2, 10), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routing)
+    : GuardedApiHandler<OffsetCommitRequest>(
+        ApiKey.OffsetCommit,
+        new(2, 10),
+        [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
     private const short TopicIdVersion = 10;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, OffsetCommitRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, OffsetCommitRequest request)
     {
         var response = new OffsetCommitResponse();
         var resolvedTopics = new List<OffsetCommitRequest.OffsetCommitRequestTopic>();
@@ -87,7 +91,10 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         return !topics.Exists(topic => broker.Image.FindTopic(topic.Name) is { } latest && latest.Id != topic.TopicId);
     }
 
-    /// <summary>Fills in name and id of a topic that exists; what does not exist, or the client may not read, gets its error at once.</summary>
+    /// <summary>
+    /// Fills in name and id of a topic that exists; what does not exist, or the client may not read, gets its error at
+    /// once.
+    /// </summary>
     private void ResolveTopic(
         RequestContext context,
         OffsetCommitRequest.OffsetCommitRequestTopic topic,
@@ -110,13 +117,19 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
             return;
         }
 
-        var unknownPartitions = topic.Partitions.FindAll(partition => topicImage.Find(partition.PartitionIndex) is null);
+        var unknownPartitions = topic.Partitions.FindAll(
+            partition => topicImage.Find(partition.PartitionIndex) is null);
         topic.Partitions.RemoveAll(unknownPartitions.Contains);
         topic.Name = topicImage.Name;
         topic.TopicId = topicImage.Id;
         if (unknownPartitions.Count > 0)
         {
-            var unknownPart = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = topic.TopicId, Partitions = unknownPartitions };
+            var unknownPart = new OffsetCommitRequest.OffsetCommitRequestTopic
+            {
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+                Partitions = unknownPartitions,
+            };
             response.Topics.Add(CreateTopicError(unknownPart, ErrorCode.UnknownTopicOrPartition));
         }
 
@@ -138,13 +151,15 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
             }),
         };
 
-    private static List<OffsetCommitResponse.OffsetCommitResponseTopic> MergeByTopic(List<OffsetCommitResponse.OffsetCommitResponseTopic> topics) =>
+    private static List<OffsetCommitResponse.OffsetCommitResponseTopic> MergeByTopic(
+        List<OffsetCommitResponse.OffsetCommitResponseTopic> topics) =>
     [
-        .. topics.GroupBy(topic => (topic.Name, topic.TopicId)).Select(entries => new OffsetCommitResponse.OffsetCommitResponseTopic
-        {
-            Name = entries.Key.Name,
-            TopicId = entries.Key.TopicId,
-            Partitions = [.. entries.SelectMany(topic => topic.Partitions)],
-        })
+        .. topics.GroupBy(topic => (topic.Name, topic.TopicId)).Select(
+            entries => new OffsetCommitResponse.OffsetCommitResponseTopic
+            {
+                Name = entries.Key.Name,
+                TopicId = entries.Key.TopicId,
+                Partitions = [.. entries.SelectMany(topic => topic.Partitions)],
+            })
     ];
 }

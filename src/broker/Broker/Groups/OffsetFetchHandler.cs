@@ -7,16 +7,25 @@ using Milena.Security;
 
 namespace Milena.Broker.Groups;
 
-/// <summary>Returns committed offsets: of one group before version 8, and of several groups, possibly on several coordinators, since then.</summary>
-/// <remarks>Topics are compared by id in every version: an offset of a deleted topic does not apply to a new topic with the same name.</remarks>
+/// <summary>
+/// Returns committed offsets: of one group before version 8, and of several groups, possibly on several coordinators,
+/// since then.
+/// </summary>
+/// <remarks>
+/// Topics are compared by id in every version: an offset of a deleted topic does not apply to a new topic with the same
+/// name.
+/// </remarks>
 public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routing) : ApiHandler<OffsetFetchRequest>(
-    ApiKey.OffsetFetch, new(1, 10), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+    ApiKey.OffsetFetch,
+    new(1, 10),
+    [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
     private const short TopicIdVersion = 10;
     private const short TopLevelErrorVersion = 2;
     private const long NoOffset = -1;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, OffsetFetchRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, OffsetFetchRequest request)
     {
         if (context.ApiVersion >= OffsetFetchForms.ManyGroupsVersion)
         {
@@ -26,18 +35,21 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         var group = (await FetchOffsetsAsync(context, OffsetFetchForms.ToMany(request))).Single();
         if (group.ErrorCode != ErrorCode.None && context.ApiVersion < TopLevelErrorVersion)
         {
-            group.Topics = (request.Topics ?? []).ConvertAll(topic => CreateTopicError(topic.Name, Guid.Empty, topic.PartitionIndexes, group.ErrorCode));
+            group.Topics = (request.Topics ?? [])
+                .ConvertAll(topic => CreateTopicError(topic.Name, Guid.Empty, topic.PartitionIndexes, group.ErrorCode));
         }
 
         return OffsetFetchForms.ToOne(group);
     }
 
-    private async Task<List<OffsetFetchResponse.OffsetFetchResponseGroup>> FetchOffsetsAsync(RequestContext context, OffsetFetchRequest request)
+    private async Task<List<OffsetFetchResponse.OffsetFetchResponseGroup>> FetchOffsetsAsync(
+        RequestContext context, OffsetFetchRequest request)
     {
         var byId = context.ApiVersion >= TopicIdVersion;
         var rejected = context.TakeRejected(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId))
             .Select(group => CreateGroupError(group, ErrorCode.GroupAuthorizationFailed)).ToList();
-        // Catch up first. With stale metadata, a consumer of a recreated topic would get the offset of the former topic, and skip records.
+        // Catch up first. With stale metadata, a consumer of a recreated topic would get the offset of the former
+        // topic, and skip records.
         if (!byId && request.Groups.Count > 0 && !await broker.TryCatchUpAsync())
         {
             return [.. request.Groups.Select(group => CreateGroupError(group, ErrorCode.NotCoordinator)), .. rejected];
@@ -45,7 +57,9 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
 
         var image = broker.Image;
         var topicErrorsByGroup = new Dictionary<string, List<OffsetFetchResponse.OffsetFetchResponseTopics>>();
-        var groupsWithoutTopicFilter = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet();
+        var groupsWithoutTopicFilter = request.Groups.Where(group => group.Topics is null)
+            .Select(group => group.GroupId)
+            .ToHashSet();
         foreach (var group in request.Groups)
         {
             topicErrorsByGroup[group.GroupId] = ResolveTopics(context, image, group, byId);
@@ -97,7 +111,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             foreach (var topic in denied)
             {
                 var name = byId ? "" : topic.Name;
-                errors.Add(CreateTopicError(name, topic.TopicId, topic.PartitionIndexes, ErrorCode.TopicAuthorizationFailed));
+                errors.Add(
+                    CreateTopicError(name, topic.TopicId, topic.PartitionIndexes, ErrorCode.TopicAuthorizationFailed));
             }
         }
 
@@ -110,8 +125,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Removes the groups whose offsets have yet to come from a mirror's source, and returns their errors. Consumers name their partitions;
-    /// tools that ask for all offsets of a group never wait.
+    /// Removes the groups whose offsets have yet to come from a mirror's source, and returns their errors. Consumers
+    /// name their partitions; tools that ask for all offsets of a group never wait.
     /// </summary>
     private async ValueTask<IEnumerable<OffsetFetchResponse.OffsetFetchResponseGroup>> TakeGroupsAwaitingMirrorAsync(
         MetadataImage image, List<OffsetFetchRequest.OffsetFetchRequestGroup> groups)
@@ -135,22 +150,25 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Gives offsets in a topic that follows a mirror's source the present leader epoch. A consumer that waits beyond the end then notices a forced
-    /// cutover, and continues at that end.
+    /// Gives offsets in a topic that follows a mirror's source the present leader epoch. A consumer that waits beyond
+    /// the end then notices a forced cutover, and continues at that end.
     /// </summary>
     private static void AddLeaderEpochs(MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic)
     {
         var topicImage = image.FindTopic(topic.TopicId) ?? image.FindTopic(topic.Name);
         if (topicImage is not null && ReadOnlyTopics.CanWaitBeyondLogEnd(image, topicImage.Id, checksEpochs: true))
         {
-            foreach (var partition in topic.Partitions.Where(partition => partition is { CommittedOffset: >= 0, CommittedLeaderEpoch: < 0 }))
+            foreach (var partition in topic.Partitions.Where(
+                partition => partition is { CommittedOffset: >= 0, CommittedLeaderEpoch: < 0 }))
             {
                 partition.CommittedLeaderEpoch = topicImage.Find(partition.PartitionIndex)?.LeaderEpoch ?? -1;
             }
         }
     }
 
-    /// <summary>Removes topics with unknown ids from the request, and returns their errors. Fills in the names of the others.</summary>
+    /// <summary>
+    /// Removes topics with unknown ids from the request, and returns their errors. Fills in the names of the others.
+    /// </summary>
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> TakeUnknownTopics(
         MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group)
     {
@@ -161,7 +179,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             topic.Name = image.FindTopic(topic.TopicId)!.Name;
         }
 
-        return missing.ConvertAll(topic => CreateTopicError("", topic.TopicId, topic.PartitionIndexes, ErrorCode.UnknownTopicId));
+        return missing.ConvertAll(
+            topic => CreateTopicError("", topic.TopicId, topic.PartitionIndexes, ErrorCode.UnknownTopicId));
     }
 
     private static void SetTopicIds(MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group)
@@ -173,8 +192,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>
-    /// Drops the offsets of deleted topics whose name now belongs to another topic. If the response uses topic ids, it also drops topics that do not
-    /// exist.
+    /// Drops the offsets of deleted topics whose name now belongs to another topic. If the response uses topic ids, it
+    /// also drops topics that do not exist.
     /// </summary>
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> DropStaleTopics(
         MetadataImage image, List<OffsetFetchResponse.OffsetFetchResponseTopics> topics, bool byId) =>
@@ -189,7 +208,8 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             })
     ];
 
-    private static bool IsStaleTopic(MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic, bool byId)
+    private static bool IsStaleTopic(
+        MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic, bool byId)
     {
         if (image.FindTopic(topic.Name) is not { } current)
         {
@@ -199,19 +219,21 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         return topic.TopicId != Guid.Empty && topic.TopicId != current.Id;
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseGroup CreateGroupError(OffsetFetchRequest.OffsetFetchRequestGroup group, ErrorCode error) =>
+    private static OffsetFetchResponse.OffsetFetchResponseGroup CreateGroupError(
+        OffsetFetchRequest.OffsetFetchRequestGroup group, ErrorCode error) =>
         new() { GroupId = group.GroupId, ErrorCode = error };
 
-    private static OffsetFetchResponse.OffsetFetchResponseTopics CreateTopicError(string name, Guid topicId, List<int> partitions, ErrorCode error) => new()
-    {
-        Name = name,
-        TopicId = topicId,
-        Partitions = partitions.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
+    private static OffsetFetchResponse.OffsetFetchResponseTopics CreateTopicError(
+        string name, Guid topicId, List<int> partitions, ErrorCode error) => new()
         {
-            PartitionIndex = partition,
-            CommittedOffset = NoOffset,
-            Metadata = "",
-            ErrorCode = error,
-        }),
-    };
+            Name = name,
+            TopicId = topicId,
+            Partitions = partitions.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
+            {
+                PartitionIndex = partition,
+                CommittedOffset = NoOffset,
+                Metadata = "",
+                ErrorCode = error,
+            }),
+        };
 }

@@ -9,17 +9,18 @@ using Milena.Security;
 namespace Milena.Broker.Groups;
 
 /// <summary>
-/// StreamsGroupHeartbeat: stream threads join, stay in and leave streams groups. They must be allowed to describe the topics of their topology.
-/// Missing internal topics are created with the rights and the quota of the member.
+/// StreamsGroupHeartbeat: stream threads join, stay in and leave streams groups. They must be allowed to describe the
+/// topics of their topology. Missing internal topics are created with the rights and the quota of the member.
 /// </summary>
-public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRouting routing) : GuardedApiHandler<StreamsGroupHeartbeatRequest>(
-    ApiKey.StreamsGroupHeartbeat, new(0, 0),
-    [
-        new(Operation.Read, ResourceType.Group),
-        new(Operation.Describe, ResourceType.Topic),
-        new(Operation.Create, ResourceType.Cluster),
-        new(Operation.Create, ResourceType.Topic),
-    ])
+public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRouting routing)
+    : GuardedApiHandler<StreamsGroupHeartbeatRequest>(
+        ApiKey.StreamsGroupHeartbeat, new(0, 0),
+        [
+            new(Operation.Read, ResourceType.Group),
+            new(Operation.Describe, ResourceType.Topic),
+            new(Operation.Create, ResourceType.Cluster),
+            new(Operation.Create, ResourceType.Topic),
+        ])
 {
     /// <summary>How long a heartbeat waits for the controller. The next heartbeat tries again.</summary>
     private const int CreationTimeoutMs = 5_000;
@@ -27,12 +28,15 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
     /// <summary>The heartbeat interval after the topics were created: the next heartbeat can assign tasks.</summary>
     private const int IntervalAfterCreationMs = 200;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, StreamsGroupHeartbeatRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, StreamsGroupHeartbeatRequest request)
     {
         // An earlier version would skip the group's records, and take its offsets for those of a group without members.
         if (!Features.HasStreamsGroups(broker.Image))
         {
-            return CreateErrorResponse(ErrorCode.UnsupportedVersion, $"Streams groups need level 1 of {Features.StreamsVersionName}: kafka-features raises it.");
+            return CreateErrorResponse(
+                ErrorCode.UnsupportedVersion,
+                $"Streams groups need level 1 of {Features.StreamsVersionName}: kafka-features raises it.");
         }
 
         if (!GetTopologyTopics(request).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
@@ -53,7 +57,8 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
             return CreateErrorResponse(result.Error);
         }
 
-        if (response.Status?.Find(status => status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics) is { } status)
+        if (response.Status?.Find(status => status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics)
+            is { } status)
         {
             var failures = await CreateInternalTopicsAsync(context, missingTopics);
             if (failures.Count > 0)
@@ -71,7 +76,8 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
 
     protected override Resource ResourceOf(StreamsGroupHeartbeatRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Reject(StreamsGroupHeartbeatRequest request, short version, ErrorCode error) => CreateErrorResponse(error);
+    protected override IResponseMessage Reject(StreamsGroupHeartbeatRequest request, short version, ErrorCode error) =>
+        CreateErrorResponse(error);
 
     private static StreamsGroupHeartbeatResponse CreateErrorResponse(ErrorCode error, string? message = null) =>
         new() { ErrorCode = error, ErrorMessage = message, Status = [] };
@@ -85,10 +91,12 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
             .Distinct();
 
     /// <returns>Why topics were not created, in sentences for the member's log.</returns>
-    private async Task<List<string>> CreateInternalTopicsAsync(RequestContext context, List<CreateTopicsRequest.CreatableTopic> topics)
+    private async Task<List<string>> CreateInternalTopicsAsync(
+        RequestContext context, List<CreateTopicsRequest.CreatableTopic> topics)
     {
         var failures = new List<string>();
-        var denied = context.TakeRejected(topics, Operation.Create, topic => Resource.Topic(topic.Name), Resource.Cluster);
+        var denied = context.TakeRejected(
+            topics, Operation.Create, topic => Resource.Topic(topic.Name), Resource.Cluster);
         if (denied.Count > 0)
         {
             var names = string.Join(", ", denied.Select(topic => topic.Name));
@@ -128,11 +136,17 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
     }
 }
 
-/// <summary>Describes streams groups, each by its own coordinator. A group with topics that the client may not see is not described.</summary>
+/// <summary>
+/// Describes streams groups, each by its own coordinator. A group with topics that the client may not see is not
+/// described.
+/// </summary>
 public sealed class StreamsGroupDescribeHandler(GroupRouting routing) : ApiHandler<StreamsGroupDescribeRequest>(
-    ApiKey.StreamsGroupDescribe, new(0, 0), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+    ApiKey.StreamsGroupDescribe,
+    new(0, 0),
+    [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, StreamsGroupDescribeRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, StreamsGroupDescribeRequest request)
     {
         var groups = await routing.DescribeAsync(
             context,

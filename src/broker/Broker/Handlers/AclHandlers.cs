@@ -14,15 +14,18 @@ public sealed class DescribeAclsHandler(BrokerContext broker) : GuardedApiHandle
     {
         if (context.Authorizer is AllowAllAuthorizer)
         {
-            return ResponseTo(new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = AclsDisabled.Why });
+            return ResponseTo(
+                new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = AclsDisabled.Why });
         }
 
         var filter = new RuleFilter(
-            request.ResourceTypeFilter, request.ResourceNameFilter, request.PatternTypeFilter, request.PrincipalFilter, request.HostFilter,
+            request.ResourceTypeFilter, request.ResourceNameFilter, request.PatternTypeFilter, request.PrincipalFilter,
+            request.HostFilter,
             request.Operation, request.PermissionType);
         if (filter.Check() is { } filterError)
         {
-            return ResponseTo(new DescribeAclsResponse { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = filterError });
+            return ResponseTo(
+                new DescribeAclsResponse { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = filterError });
         }
 
         var aclsByResource = broker.Image.Access.Rules.Values
@@ -72,7 +75,11 @@ public sealed class CreateAclsHandler(BrokerContext broker) : ForwardingHandler<
     }
 
     protected override CreateAclsResponse Failed(CreateAclsRequest request, ErrorCode error, string? message) =>
-        new() { Results = request.Creations.ConvertAll(_ => new CreateAclsResponse.AclCreationResult { ErrorCode = error, ErrorMessage = message }) };
+        new()
+        {
+            Results = request.Creations.ConvertAll(
+                _ => new CreateAclsResponse.AclCreationResult { ErrorCode = error, ErrorMessage = message }),
+        };
 }
 
 /// <summary>Removes the ACLs that match one of the filters, through the controller.</summary>

@@ -7,12 +7,16 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Reports the served APIs and features, and stores the name and version of the client's software (KIP-511, KIP-584).</summary>
-public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnumerable<ApiInfo>> served) : ApiHandler<ApiVersionsRequest>(
-    ApiKey.ApiVersions, new(0, 4), [])
+/// <summary>
+/// Reports the served APIs and features, and stores the name and version of the client's software (KIP-511, KIP-584).
+/// </summary>
+public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnumerable<ApiInfo>> served)
+    : ApiHandler<ApiVersionsRequest>(
+        ApiKey.ApiVersions, new(0, 4), [])
 {
     /// <summary>
-    /// Produce is advertised from version 0, although no client sends 0 to 2: librdkafka switches compression off otherwise (KAFKA-18659).
+    /// Produce is advertised from version 0, although no client sends 0 to 2: librdkafka switches compression off
+    /// otherwise (KAFKA-18659).
     /// </summary>
     private const short AdvertisedProduceMin = 0;
 
@@ -23,7 +27,8 @@ public sealed partial class ApiVersionsHandler(BrokerContext broker, Func<IEnume
     {
         if (context.ApiVersion >= ClientSoftwareVersion)
         {
-            if (!SoftwareText().IsMatch(request.ClientSoftwareName) || !SoftwareText().IsMatch(request.ClientSoftwareVersion))
+            if (!SoftwareText().IsMatch(request.ClientSoftwareName)
+                || !SoftwareText().IsMatch(request.ClientSoftwareVersion))
             {
                 return ResponseTo(new ApiVersionsResponse { ErrorCode = ErrorCode.InvalidRequest });
             }

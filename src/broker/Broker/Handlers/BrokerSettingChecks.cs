@@ -9,7 +9,8 @@ using Milena.Settings;
 namespace Milena.Broker.Handlers;
 
 /// <summary>
-/// Validates changes to brokers' settings before they go to the controller, which knows neither this broker's configuration nor its free ports.
+/// Validates changes to brokers' settings before they go to the controller, which knows neither this broker's
+/// configuration nor its free ports.
 /// </summary>
 /// <remarks>
 /// Another broker's listeners may only be reset to its static configuration. That much is allowed because the broker
@@ -18,17 +19,20 @@ namespace Milena.Broker.Handlers;
 internal static class BrokerSettingChecks
 {
     /// <returns>The reason for a rejection; null if the controller may decide.</returns>
-    public static string? Check(BrokerContext broker, RequestContext context, IncrementalAlterConfigsRequest.AlterConfigsResource resource)
+    public static string? Check(
+        BrokerContext broker, RequestContext context, IncrementalAlterConfigsRequest.AlterConfigsResource resource)
     {
         var target = new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName);
         return ValidateChange(broker, context, target, DecideChange);
 
         Decision DecideChange(MetadataImage image, ControllerContext controller) =>
-            AlterConfigsDecision.Decide(image, new IncrementalAlterConfigsRequest { Resources = [resource] }, controller);
+            AlterConfigsDecision.Decide(
+                image, new IncrementalAlterConfigsRequest { Resources = [resource] }, controller);
     }
 
     /// <returns>The reason for a rejection; null if the controller may decide.</returns>
-    public static string? Check(BrokerContext broker, RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
+    public static string? Check(
+        BrokerContext broker, RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
     {
         var target = new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName);
         return ValidateChange(broker, context, target, DecideChange);
@@ -39,7 +43,10 @@ internal static class BrokerSettingChecks
 
     /// <param name="decide">What the controller would decide.</param>
     private static string? ValidateChange(
-        BrokerContext broker, RequestContext context, ConfigResource target, Func<MetadataImage, ControllerContext, Decision> decide)
+        BrokerContext broker,
+        RequestContext context,
+        ConfigResource target,
+        Func<MetadataImage, ControllerContext, Decision> decide)
     {
         if (target.Type != ConfigResourceType.Broker)
         {

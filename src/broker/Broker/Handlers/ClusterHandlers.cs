@@ -19,7 +19,9 @@ public sealed class DescribeClusterHandler(BrokerContext broker) : ApiHandler<De
         {
             return ResponseTo(new DescribeClusterResponse
             {
-                ErrorCode = request.EndpointType == ControllerEndpointType ? ErrorCode.MismatchedEndpointType : ErrorCode.UnsupportedEndpointType,
+                ErrorCode = request.EndpointType == ControllerEndpointType
+                    ? ErrorCode.MismatchedEndpointType
+                    : ErrorCode.UnsupportedEndpointType,
                 ErrorMessage = "This listener serves brokers.",
                 EndpointType = BrokerEndpointType,
             });
@@ -29,10 +31,13 @@ public sealed class DescribeClusterHandler(BrokerContext broker) : ApiHandler<De
         var response = new DescribeClusterResponse
         {
             ClusterId = broker.ClusterId,
-            ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? context.OperationsOnCluster() : int.MinValue,
+            ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations
+                ? context.OperationsOnCluster()
+                : int.MinValue,
             ControllerId = image.Brokers.Values.FirstOrDefault(registration => !registration.Fenced)?.Id ?? -1,
         };
-        foreach (var registration in image.Brokers.Values.Where(registration => !registration.Fenced || request.IncludeFencedBrokers))
+        foreach (var registration in image.Brokers.Values.Where(
+            registration => !registration.Fenced || request.IncludeFencedBrokers))
         {
             if (registration.EndPoint(context.Connection.ListenerName) is { } endPoint)
             {
@@ -55,11 +60,14 @@ public sealed class DescribeClusterHandler(BrokerContext broker) : ApiHandler<De
 public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHandler<DescribeTopicPartitionsRequest>(
     ApiKey.DescribeTopicPartitions, new(0, 0), [new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeTopicPartitionsRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeTopicPartitionsRequest request)
     {
         var image = broker.Image;
         var describer = new TopicDescriber(image, context.Connection.ListenerName);
-        var names = request.Topics.Count > 0 ? request.Topics.Select(topic => topic.Name).Distinct() : image.TopicsByName.Keys;
+        var names = request.Topics.Count > 0
+            ? request.Topics.Select(topic => topic.Name).Distinct()
+            : image.TopicsByName.Keys;
         var cursor = request.Cursor;
         if (cursor is { PartitionIndex: < 0 })
         {
@@ -68,7 +76,8 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
 
         var response = new DescribeTopicPartitionsResponse();
         var rejected = new List<DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic>();
-        var remainingPartitions = Math.Clamp(request.ResponsePartitionLimit, 1, broker.Settings.GetInt("max.request.partition.size.limit"));
+        var remainingPartitions = Math.Clamp(
+            request.ResponsePartitionLimit, 1, broker.Settings.GetInt("max.request.partition.size.limit"));
         var namesFromCursor = names
             .Order(StringComparer.Ordinal)
             .Where(name => cursor is null || string.CompareOrdinal(name, cursor.TopicName) >= 0);
@@ -95,7 +104,8 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
             }
 
             var firstPartition = cursor?.TopicName == name ? cursor.PartitionIndex : 0;
-            var described = DescribeTopicPage(describer, name, firstPartition, remainingPartitions, out var nextPartition);
+            var described = DescribeTopicPage(
+                describer, name, firstPartition, remainingPartitions, out var nextPartition);
             described.TopicAuthorizedOperations = context.AuthorizedOperations(Resource.Topic(name));
             response.Topics.Add(described);
             remainingPartitions -= described.Partitions.Count;

@@ -9,7 +9,10 @@ using Milena.Settings;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Describes the settings of a topic, a broker, its loggers, a group or client metrics, with the source and synonyms of each.</summary>
+/// <summary>
+/// Describes the settings of a topic, a broker, its loggers, a group or client metrics, with the source and synonyms of
+/// each.
+/// </summary>
 public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<DescribeConfigsRequest>(
     ApiKey.DescribeConfigs, new(1, 4),
     [
@@ -19,7 +22,8 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         new(Operation.Describe, ResourceType.Topic),
     ])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeConfigsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeConfigsRequest request)
     {
         var response = new DescribeConfigsResponse
         {
@@ -32,12 +36,20 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     private DescribeConfigsResponse.DescribeConfigsResult DescribeResource(
         RequestContext context, DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request)
     {
-        var result = new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
+        var result = new DescribeConfigsResponse.DescribeConfigsResult
+        {
+            ResourceType = resource.ResourceType,
+            ResourceName = resource.ResourceName,
+        };
 
         // Sinks need a topic's forks to tell records apart, and producers of schedules need its target. Such clients
         // may lack DescribeConfigs, so Describe is enough for these two settings.
         var isForClients =
-            resource is { ResourceType: (sbyte)ConfigResourceType.Topic, ConfigurationKeys: [TopicForks.Setting or Schedules.TargetSetting] };
+            resource is
+            {
+                ResourceType: (sbyte)ConfigResourceType.Topic, ConfigurationKeys: [TopicForks.Setting
+                or Schedules.TargetSetting]
+            };
         var operation = isForClients ? Operation.Describe : Operation.DescribeConfigs;
         var rejection = context.Check(operation, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
@@ -68,12 +80,16 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         var image = broker.Image;
         return target switch
         {
-            { Type: ConfigResourceType.Group } => SettingTable.Group.All.Select(definition => broker.Configs.Group(image, target.Name, definition)),
-            { Type: ConfigResourceType.Topic } => SettingTable.Topic.All.Select(definition => broker.Configs.Topic(image, target.Name, definition)),
+            { Type: ConfigResourceType.Group } =>
+                SettingTable.Group.All.Select(definition => broker.Configs.Group(image, target.Name, definition)),
+            { Type: ConfigResourceType.Topic } =>
+                SettingTable.Topic.All.Select(definition => broker.Configs.Topic(image, target.Name, definition)),
             { Type: ConfigResourceType.ClientMetrics } =>
-                SettingTable.ClientMetrics.All.Select(definition => broker.Configs.ClientMetrics(image, target.Name, definition)),
+                SettingTable.ClientMetrics.All.Select(
+                    definition => broker.Configs.ClientMetrics(image, target.Name, definition)),
             { Type: ConfigResourceType.BrokerLogger } => LoggerConfigs.Describe(broker.LogLevels!),
-            { Name: "" } => image.ConfigOf(ConfigResource.AllBrokers).Select(config => ResolveClusterDefault(config.Key, config.Value)),
+            { Name: "" } => image.ConfigOf(ConfigResource.AllBrokers)
+                .Select(config => ResolveClusterDefault(config.Key, config.Value)),
             _ => SettingTable.Broker.All.Concat(GetTemporarySettings(image, target))
                 .Select(definition => broker.Configs.Broker(image, definition))
                 .Concat(DescribeLeftTierStore(broker)),
@@ -191,10 +207,13 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     private static string? FormatValue(SettingDefinition definition, string? value) =>
         definition.IsSensitive || value is null ? null : definition.Spell(value);
 
-    /// <summary>If a value has no effect, the text says only that: <c>milena config set</c> takes its beginning for a warning.</summary>
+    /// <summary>
+    /// If a value has no effect, the text says only that: <c>milena config set</c> takes its beginning for a warning.
+    /// </summary>
     private static string? FindDocumentation(ResolvedConfig config, ConfigResourceType type)
     {
-        string? FindDescription(SettingTable table) => SettingDescriptions.Find(table, config.Definition.Name)?.ToString();
+        string? FindDescription(SettingTable table) =>
+            SettingDescriptions.Find(table, config.Definition.Name)?.ToString();
         return type switch
         {
             ConfigResourceType.Broker => config.NoEffectReason ?? FindDescription(SettingTable.Broker),
@@ -206,7 +225,10 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     }
 }
 
-/// <summary>Lists the configurable resources: existing topics and brokers, and groups and client metrics that have settings (KIP-1142).</summary>
+/// <summary>
+/// Lists the configurable resources: existing topics and brokers, and groups and client metrics that have settings
+/// (KIP-1142).
+/// </summary>
 public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedApiHandler<ListConfigResourcesRequest>(
     ApiKey.ListConfigResources, new(0, 1), [new(Operation.DescribeConfigs, ResourceType.Cluster)])
 {
@@ -222,7 +244,8 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
             ConfigResourceType.Group
         ];
 
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListConfigResourcesRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ListConfigResourcesRequest request)
     {
         var requestedTypes = GetRequestedTypes(request, context.ApiVersion);
         if (requestedTypes.Except(SupportedTypes).Any())
@@ -262,23 +285,29 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
     protected override IResponseMessage Reject(ListConfigResourcesRequest request, short version, ErrorCode error) =>
         new ListConfigResourcesResponse { ErrorCode = error };
 
-    private static IEnumerable<string> ListResourceNames(MetadataImage image, ConfigResourceType type, string listener) => type switch
-    {
-        ConfigResourceType.Topic => image.TopicsByName.Keys,
-        ConfigResourceType.Broker or ConfigResourceType.BrokerLogger =>
-            image.Brokers.Values.Where(registration => !registration.Fenced && registration.EndPoint(listener) is not null)
-                .Select(registration => registration.Id.ToString(CultureInfo.InvariantCulture)),
-        _ => image.Configs.Keys.Where(resource => resource.Type == type).Select(resource => resource.Name),
-    };
+    private static IEnumerable<string> ListResourceNames(
+        MetadataImage image, ConfigResourceType type, string listener) => type switch
+        {
+            ConfigResourceType.Topic => image.TopicsByName.Keys,
+            ConfigResourceType.Broker or ConfigResourceType.BrokerLogger =>
+                image.Brokers.Values.Where(
+                    registration => !registration.Fenced && registration.EndPoint(listener) is not null)
+                    .Select(registration => registration.Id.ToString(CultureInfo.InvariantCulture)),
+            _ => image.Configs.Keys.Where(resource => resource.Type == type).Select(resource => resource.Name),
+        };
 }
 
-/// <summary>Alters settings one by one, through the controller (KIP-339). The broker alters its log levels by itself.</summary>
+/// <summary>
+/// Alters settings one by one, through the controller (KIP-339). The broker alters its log levels by itself.
+/// </summary>
 public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHandler<IncrementalAlterConfigsRequest>(
     ApiKey.IncrementalAlterConfigs, new(0, 1), ConfigAccess.AlterPermissions)
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IncrementalAlterConfigsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, IncrementalAlterConfigsRequest request)
     {
-        var localResults = request.Resources.ConvertAll(resource => RespondLocally(context, resource, request.ValidateOnly));
+        var localResults = request.Resources.ConvertAll(
+            resource => RespondLocally(context, resource, request.ValidateOnly));
         var forwarded = new IncrementalAlterConfigsRequest
         {
             Resources = [.. request.Resources.Where((_, index) => localResults[index] is null)],
@@ -291,7 +320,8 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         }
 
         var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
-        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => CreateResourceResult(resource, error));
+        var forwardedResults = response?.Responses
+            ?? forwarded.Resources.ConvertAll(resource => CreateResourceResult(resource, error));
         return new IncrementalAlterConfigsResponse { Responses = CordonChecks.Merge(localResults, forwardedResults) };
     }
 
@@ -299,7 +329,8 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
     private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse? RespondLocally(
         RequestContext context, IncrementalAlterConfigsRequest.AlterConfigsResource resource, bool validateOnly)
     {
-        var rejection = context.Check(Operation.AlterConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
+        var rejection = context.Check(
+            Operation.AlterConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
             return CreateResourceResult(resource, rejection, RequestAuthorization.Explain(rejection));
@@ -313,7 +344,9 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
 
         var reason = resource.Configs
             .Where(config => config.Name == CordonedLogDirs.Setting)
-            .Select(config => CordonChecks.Validate(broker, resource.ResourceType, resource.ResourceName, config.ConfigOperation, config.Value))
+            .Select(
+                config => CordonChecks.Validate(
+                    broker, resource.ResourceType, resource.ResourceName, config.ConfigOperation, config.Value))
             .FirstOrDefault(cordonError => cordonError is not null);
         reason ??= BrokerSettingChecks.Check(broker, context, resource);
         return reason is null ? null : CreateResourceResult(resource, ErrorCode.InvalidRequest, reason);
@@ -329,11 +362,14 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         };
 }
 
-/// <summary>Replaces all settings of a resource, through the controller; the older form, which Kafka has deprecated but serves.</summary>
+/// <summary>
+/// Replaces all settings of a resource, through the controller; the older form, which Kafka has deprecated but serves.
+/// </summary>
 public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<AlterConfigsRequest>(
     ApiKey.AlterConfigs, new(0, 2), ConfigAccess.AlterPermissions)
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterConfigsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AlterConfigsRequest request)
     {
         var rejected = request.Resources.ConvertAll(resource => ValidateResource(context, resource));
         var forwarded = new AlterConfigsRequest
@@ -342,14 +378,17 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
             ValidateOnly = request.ValidateOnly
         };
         var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
-        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => CreateResourceResult(resource, error));
+        var forwardedResults = response?.Responses
+            ?? forwarded.Resources.ConvertAll(resource => CreateResourceResult(resource, error));
         return new AlterConfigsResponse { Responses = CordonChecks.Merge(rejected, forwardedResults) };
     }
 
     /// <returns>Null if the controller decides.</returns>
-    private AlterConfigsResponse.AlterConfigsResourceResponse? ValidateResource(RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
+    private AlterConfigsResponse.AlterConfigsResourceResponse? ValidateResource(
+        RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
     {
-        var rejection = context.Check(Operation.AlterConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
+        var rejection = context.Check(
+            Operation.AlterConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
             return CreateResourceResult(resource, rejection, RequestAuthorization.Explain(rejection));
@@ -358,7 +397,9 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
         var settingError = BrokerSettingChecks.Check(broker, context, resource);
         var cordonError = resource.Configs
             .Where(config => config.Name == CordonedLogDirs.Setting)
-            .Select(config => CordonChecks.Validate(broker, resource.ResourceType, resource.ResourceName, CordonChecks.Set, config.Value))
+            .Select(
+                config => CordonChecks.Validate(
+                    broker, resource.ResourceType, resource.ResourceName, CordonChecks.Set, config.Value))
             .FirstOrDefault(error => error is not null);
         var message = cordonError ?? settingError;
         return message is null ? null : CreateResourceResult(resource, ErrorCode.InvalidRequest, message);
@@ -384,7 +425,10 @@ internal static class ConfigAccess
         new(Operation.AlterConfigs, ResourceType.Group),
     ];
 
-    /// <summary>Topics and groups have their own permissions. Brokers, their loggers and client metrics need a permission on the cluster.</summary>
+    /// <summary>
+    /// Topics and groups have their own permissions. Brokers, their loggers and client metrics need a permission on the
+    /// cluster.
+    /// </summary>
     public static Resource ResourceOf(sbyte type, string name) => (ConfigResourceType)type switch
     {
         ConfigResourceType.Topic => Resource.Topic(name),

@@ -4,8 +4,14 @@ using Milena.Settings;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Validates changes to the cordoned log directories before they go to the controller, which does not know the brokers' paths.</summary>
-/// <remarks>A broker validates its own paths. For another broker, which may be gone for good, it forwards only changes that uncordon.</remarks>
+/// <summary>
+/// Validates changes to the cordoned log directories before they go to the controller, which does not know the brokers'
+/// paths.
+/// </summary>
+/// <remarks>
+/// A broker validates its own paths. For another broker, which may be gone for good, it forwards only changes that
+/// uncordon.
+/// </remarks>
 internal static class CordonChecks
 {
     /// <summary>The operations of IncrementalAlterConfigs that add a value (KIP-339).</summary>
@@ -23,7 +29,9 @@ internal static class CordonChecks
             return null;
         }
 
-        var before = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Broker, resource)).GetValueOrDefault(CordonedLogDirs.Setting) ?? "";
+        var before = broker.Image.ConfigOf(new ConfigResource(ConfigResourceType.Broker, resource))
+            .GetValueOrDefault(CordonedLogDirs.Setting)
+            ?? "";
         var after = operation == Append ? $"{before},{given}" : given;
         if (resource == broker.BrokerId.ToString(CultureInfo.InvariantCulture))
         {

@@ -11,11 +11,13 @@ public sealed class UpdateFeaturesHandler(BrokerContext broker) : GuardedApiHand
 {
     private const short LastVersionWithResults = 1;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, UpdateFeaturesRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, UpdateFeaturesRequest request)
     {
         foreach (var update in request.FeatureUpdates)
         {
-            // Version 0 has this flag instead of an upgrade type. Kafka ignores it, so a downgrade needs a later version.
+            // Version 0 has this flag instead of an upgrade type. Kafka ignores it, so a downgrade needs a later
+            // version.
             update.AllowDowngrade = false;
         }
 
@@ -23,7 +25,11 @@ public sealed class UpdateFeaturesHandler(BrokerContext broker) : GuardedApiHand
         if (response is { ErrorCode: ErrorCode.None } && context.ApiVersion <= LastVersionWithResults)
         {
             response.Results = request.FeatureUpdates.ConvertAll(
-                update => new UpdateFeaturesResponse.UpdatableFeatureResult { Feature = update.Feature, ErrorMessage = null });
+                update => new UpdateFeaturesResponse.UpdatableFeatureResult
+                {
+                    Feature = update.Feature,
+                    ErrorMessage = null,
+                });
         }
 
         return response ?? new UpdateFeaturesResponse { ErrorCode = error, ErrorMessage = null };

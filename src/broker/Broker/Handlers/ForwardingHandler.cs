@@ -5,13 +5,15 @@ using Milena.Protocol;
 namespace Milena.Broker.Handlers;
 
 /// <summary>A handler of requests that need a permission on the cluster, and that the controller decides.</summary>
-public abstract class ForwardingHandler<TRequest>(BrokerContext broker, ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions)
+public abstract class ForwardingHandler<TRequest>(
+    BrokerContext broker, ApiKey key, VersionRange versions, IReadOnlyList<Permission> permissions)
     : GuardedApiHandler<TRequest>(key, versions, permissions)
     where TRequest : class, IRequestMessage<IResponseMessage>
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TRequest request)
     {
-        var (response, error) = await ControllerCalls.RequestAsync<IResponseMessage>(broker, request, TimeoutMsOf(request));
+        var (response, error) = await ControllerCalls.RequestAsync<IResponseMessage>(
+            broker, request, TimeoutMsOf(request));
         return response ?? Failed(request, error, message: null);
     }
 

@@ -7,7 +7,9 @@ using Milena.Storage;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Finds offsets: the ends of a partition, the record with the largest timestamp, or the first one at or after a time.</summary>
+/// <summary>
+/// Finds offsets: the ends of a partition, the record with the largest timestamp, or the first one at or after a time.
+/// </summary>
 public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOffsetsRequest>(
     ApiKey.ListOffsets, new(1, 11), [new(Operation.Describe, ResourceType.Topic)])
 {
@@ -26,7 +28,8 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
     private readonly TieredOffsets _tiered = new(broker);
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListOffsetsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ListOffsetsRequest request)
     {
         var response = new ListOffsetsResponse();
         var tieredLookups = new List<Func<CancellationToken, Task>>();
@@ -39,15 +42,19 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
             {
                 if (error != ErrorCode.None)
                 {
-                    topicResponse.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error });
+                    topicResponse.Partitions.Add(
+                        new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error });
                 }
                 else if (!duplicates.Contains((topic.Name, partition.PartitionIndex)))
                 {
-                    topicResponse.Partitions.Add(LookUpPartition(request, topic.Name, partition, context.ApiVersion, tieredLookups));
+                    topicResponse.Partitions.Add(
+                        LookUpPartition(request, topic.Name, partition, context.ApiVersion, tieredLookups));
                 }
-                else if (topicResponse.Partitions.TrueForAll(result => result.PartitionIndex != partition.PartitionIndex))
+                else if (topicResponse.Partitions.TrueForAll(
+                    result => result.PartitionIndex != partition.PartitionIndex))
                 {
-                    topicResponse.Partitions.Add(new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.InvalidRequest });
+                    topicResponse.Partitions.Add(
+                        new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.InvalidRequest });
                 }
             }
 
@@ -70,7 +77,9 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
             .Select(occurrences => occurrences.Key)
             .ToHashSet();
 
-    /// <param name="tieredLookups">Collects the lookups in the tiered storage that must still complete the response.</param>
+    /// <param name="tieredLookups">
+    /// Collects the lookups in the tiered storage that must still complete the response.
+    /// </param>
     private ListOffsetsResponse.ListOffsetsPartitionResponse LookUpPartition(
         ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition partition, short version,
         List<Func<CancellationToken, Task>> tieredLookups)
@@ -85,7 +94,9 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
             if (request.ReplicaId == ConsumerReplicaId && replica is { Log.Settings.RemoteStorageEnable: true })
             {
-                tieredLookups.Add(cancellationToken => AddTieredOffsetAsync(replica, partition.Timestamp, response, version, cancellationToken));
+                tieredLookups.Add(
+                    cancellationToken =>
+                        AddTieredOffsetAsync(replica, partition.Timestamp, response, version, cancellationToken));
             }
 
             return response;
@@ -114,11 +125,20 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         }
     }
 
-    /// <param name="replica">Null where the response is an error that has nothing to do with what the partition holds.</param>
+    /// <param name="replica">
+    /// Null where the response is an error that has nothing to do with what the partition holds.
+    /// </param>
     private ListOffsetsResponse.ListOffsetsPartitionResponse FindLocalOffset(
-        ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition partition, short version, out Replica? replica)
+        ListOffsetsRequest request,
+        string topic,
+        ListOffsetsRequest.ListOffsetsPartition partition,
+        short version,
+        out Replica? replica)
     {
-        var response = new ListOffsetsResponse.ListOffsetsPartitionResponse { PartitionIndex = partition.PartitionIndex };
+        var response = new ListOffsetsResponse.ListOffsetsPartitionResponse
+        {
+            PartitionIndex = partition.PartitionIndex,
+        };
         replica = null;
         if (!IsTimestampSupported(partition.Timestamp, version))
         {
@@ -136,9 +156,10 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
         var log = replica!.Log;
         var end = GetReadableEndOffset(request, replica, log);
-        // Compare the high watermark, not the last stable offset: an open transaction from an earlier epoch holds back the end for read_committed
-        // clients, but that end is still known.
-        var isHighWatermarkStale = request.ReplicaId == ConsumerReplicaId && replica.HighWatermark < GetEpochStartOffset(replica);
+        // Compare the high watermark, not the last stable offset: an open transaction from an earlier epoch holds back
+        // the end for read_committed clients, but that end is still known.
+        var isHighWatermarkStale = request.ReplicaId == ConsumerReplicaId
+            && replica.HighWatermark < GetEpochStartOffset(replica);
         switch (partition.Timestamp)
         {
             case Latest when isHighWatermarkStale:
@@ -157,7 +178,9 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 // Where nothing is tiered, the response for both is "no such offset".
                 break;
             default:
-                var found = partition.Timestamp == MaxTimestamp ? log.FindMaxTimestamp() : log.FindByTimestamp(partition.Timestamp, end);
+                var found = partition.Timestamp == MaxTimestamp
+                    ? log.FindMaxTimestamp()
+                    : log.FindByTimestamp(partition.Timestamp, end);
                 // An offset that consumers may not read yet does not exist for them yet.
                 if (found.IsFound && found.Offset < end)
                 {
@@ -187,8 +210,9 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     }
 
     /// <summary>
-    /// The start offset of the leader's epoch. A new leader does not know at once how far its predecessor had committed. Until its high watermark
-    /// reaches this offset, it could report an end before one that the client got earlier (KIP-207).
+    /// The start offset of the leader's epoch. A new leader does not know at once how far its predecessor had
+    /// committed. Until its high watermark reaches this offset, it could report an end before one that the client got
+    /// earlier (KIP-207).
     /// </summary>
     private static long GetEpochStartOffset(Replica replica)
     {
@@ -214,11 +238,16 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     };
 }
 
-/// <summary>Where a leader epoch ended in a partition: clients and followers truncate by it (KIP-101, KIP-320).</summary>
+/// <summary>
+/// Where a leader epoch ended in a partition: clients and followers truncate by it (KIP-101, KIP-320).
+/// </summary>
 public sealed class OffsetForLeaderEpochHandler(BrokerContext broker) : ApiHandler<OffsetForLeaderEpochRequest>(
-    ApiKey.OffsetForLeaderEpoch, new(2, 4), [new(Operation.ClusterAction, ResourceType.Cluster), new(Operation.Describe, ResourceType.Topic)])
+    ApiKey.OffsetForLeaderEpoch,
+    new(2, 4),
+    [new(Operation.ClusterAction, ResourceType.Cluster), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, OffsetForLeaderEpochRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, OffsetForLeaderEpochRequest request)
     {
         var response = new OffsetForLeaderEpochResponse();
         var isBroker = context.WouldAllow(Operation.ClusterAction, Resource.Cluster);

@@ -7,14 +7,16 @@ using Milena.Storage;
 namespace Milena.Broker.Handlers;
 
 /// <summary>
-/// Describes this broker's log directories: partition sizes, the progress of incoming moves, free space, and whether each is cordoned.
+/// Describes this broker's log directories: partition sizes, the progress of incoming moves, free space, and whether
+/// each is cordoned.
 /// </summary>
 public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHandler<DescribeLogDirsRequest>(
     ApiKey.DescribeLogDirs, new(1, 5), [new(Operation.Describe, ResourceType.Cluster)])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeLogDirsRequest request)
     {
-        var partitionFilter = request.Topics?.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+        var partitionFilter = request.Topics?.SelectMany(
+            topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
             .ToHashSet();
         var directories = broker.Replicas.LogDirectories;
         var cordoned = broker.Replicas.CordonedDirectories;
@@ -34,7 +36,8 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
     private static DescribeLogDirsResponse.DescribeLogDirsResult DescribeFailedDirectory(string path) =>
         new() { LogDir = path, ErrorCode = ErrorCode.KafkaStorageError };
 
-    private DescribeLogDirsResponse.DescribeLogDirsResult DescribeDirectory(LogDirectory directory, HashSet<TopicPartition>? partitionFilter, bool isCordoned)
+    private DescribeLogDirsResponse.DescribeLogDirsResult DescribeDirectory(
+        LogDirectory directory, HashSet<TopicPartition>? partitionFilter, bool isCordoned)
     {
         try
         {
@@ -89,26 +92,35 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
 }
 
 /// <summary>
-/// Moves replicas between this broker's log directories (KIP-113). The response reports which moves start; DescribeLogDirs shows their progress.
+/// Moves replicas between this broker's log directories (KIP-113). The response reports which moves start;
+/// DescribeLogDirs shows their progress.
 /// </summary>
 public sealed class AlterReplicaLogDirsHandler(BrokerContext broker) : GuardedApiHandler<AlterReplicaLogDirsRequest>(
     ApiKey.AlterReplicaLogDirs, new(1, 2), [new(Operation.Alter, ResourceType.Cluster)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterReplicaLogDirsRequest request) =>
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AlterReplicaLogDirsRequest request) =>
         ResponseTo(MoveReplicas(request, broker.Replicas.MoveReplica));
 
     protected override IResponseMessage Reject(AlterReplicaLogDirsRequest request, short version, ErrorCode error) =>
         MoveReplicas(request, (_, _) => error);
 
-    /// <param name="move">Starts moving a partition to the directory with the given path, and returns the result.</param>
-    private static AlterReplicaLogDirsResponse MoveReplicas(AlterReplicaLogDirsRequest request, Func<TopicPartition, string, ErrorCode> move)
+    /// <param name="move">
+    /// Starts moving a partition to the directory with the given path, and returns the result.
+    /// </param>
+    private static AlterReplicaLogDirsResponse MoveReplicas(
+        AlterReplicaLogDirsRequest request, Func<TopicPartition, string, ErrorCode> move)
     {
         var results =
             from directory in request.Dirs
             from topic in directory.Topics
             from partition in topic.Partitions
             let error = move(new TopicPartition(topic.Name, partition), directory.Path)
-            group new AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult { PartitionIndex = partition, ErrorCode = error } by topic.Name;
+            group new AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult
+            {
+                PartitionIndex = partition,
+                ErrorCode = error,
+            } by topic.Name;
         return new AlterReplicaLogDirsResponse
         {
             Results = [.. results.Select(topic => new AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult

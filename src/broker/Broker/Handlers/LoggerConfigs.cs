@@ -7,7 +7,9 @@ using Milena.Settings;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>This broker's log levels as a resource with settings (KIP-412). They are not stored, and end with the process.</summary>
+/// <summary>
+/// This broker's log levels as a resource with settings (KIP-412). They are not stored, and end with the process.
+/// </summary>
 internal static class LoggerConfigs
 {
     private const sbyte Set = 0;
@@ -20,7 +22,8 @@ internal static class LoggerConfigs
     {
         if (resource != broker.BrokerId.ToString(CultureInfo.InvariantCulture))
         {
-            return (ErrorCode.InvalidRequest, $"This is broker {broker.BrokerId}, and the request names '{resource}'. Ask that broker for its loggers.");
+            return (ErrorCode.InvalidRequest,
+                $"This is broker {broker.BrokerId}, and the request names '{resource}'. Ask that broker for its loggers.");
         }
 
         if (broker.LogLevels is null)
@@ -36,7 +39,8 @@ internal static class LoggerConfigs
         foreach (var (name, logger) in levels.All)
         {
             var definition = new SettingDefinition(name, SettingType.String, null, "", []);
-            yield return new ResolvedConfig(definition, LevelNames[(int)logger.Level], ConfigSource.DynamicBrokerLogger, []);
+            yield return new ResolvedConfig(
+                definition, LevelNames[(int)logger.Level], ConfigSource.DynamicBrokerLogger, []);
         }
     }
 
@@ -60,7 +64,8 @@ internal static class LoggerConfigs
 
             if (!levels.All.TryGetValue(config.Name, out var logger))
             {
-                return (ErrorCode.InvalidConfig, $"The logger {config.Name} does not exist. Describe the broker's loggers to see their names.");
+                return (ErrorCode.InvalidConfig,
+                    $"The logger {config.Name} does not exist. Describe the broker's loggers to see their names.");
             }
 
             if (config.ConfigOperation == Delete && logger == levels.Root)
@@ -71,7 +76,8 @@ internal static class LoggerConfigs
             var level = Array.IndexOf(LevelNames, config.Value);
             if (config.ConfigOperation == Set && level < 0)
             {
-                return (ErrorCode.InvalidConfig, $"'{config.Value}' is no level for {config.Name}: it takes one of {string.Join(", ", LevelNames)}.");
+                return (ErrorCode.InvalidConfig,
+                    $"'{config.Value}' is no level for {config.Name}: it takes one of {string.Join(", ", LevelNames)}.");
             }
 
             LogLevel? newLevel = config.ConfigOperation == Set ? (LogLevel)level : null;

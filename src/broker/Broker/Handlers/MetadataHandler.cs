@@ -54,13 +54,21 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
             ClusterId = broker.ClusterId,
             ControllerId = image.Brokers.Values.FirstOrDefault(registration => !registration.Fenced)?.Id ?? -1,
         };
-        // If one response both replaces a leader and omits its broker, librdkafka 2.16 forgets the new leader for up to a second.
-        var listedBrokers = image.Brokers.Values.Where(registration => !registration.Fenced || outages.Any(outage => outage.Leader == registration.Id));
+        // If one response both replaces a leader and omits its broker, librdkafka 2.16 forgets the new leader for up to
+        // a second.
+        var listedBrokers = image.Brokers.Values.Where(
+            registration => !registration.Fenced || outages.Any(outage => outage.Leader == registration.Id));
         foreach (var registration in listedBrokers)
         {
             if (registration.EndPoint(context.Connection.ListenerName) is { } endPoint)
             {
-                response.Brokers.Add(new() { NodeId = registration.Id, Host = endPoint.Host, Port = endPoint.Port, Rack = registration.Rack });
+                response.Brokers.Add(new()
+                {
+                    NodeId = registration.Id,
+                    Host = endPoint.Host,
+                    Port = endPoint.Port,
+                    Rack = registration.Rack,
+                });
             }
         }
 
@@ -73,7 +81,9 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         }
         else
         {
-            response.Topics.AddRange(request.Topics!.Select(topic => DescribeRequestedTopic(describer, image, topic, creationErrors, context)));
+            response.Topics.AddRange(
+                request.Topics!.Select(
+                    topic => DescribeRequestedTopic(describer, image, topic, creationErrors, context)));
         }
 
         AddAuthorizedOperations(context, request, response);
@@ -84,25 +94,33 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         topic.TopicId != Guid.Empty || topic.Name is null;
 
     /// <summary>Waits briefly while a requested topic has a leader that this broker has just lost.</summary>
-    /// <remarks>A client asks as soon as it loses a leader. If the response still names that leader, librdkafka waits for up to a second.</remarks>
+    /// <remarks>
+    /// A client asks as soon as it loses a leader. If the response still names that leader, librdkafka waits for up to
+    /// a second.
+    /// </remarks>
     private async Task WaitForFailoverAsync(LeaderOutage outage, List<MetadataRequest.MetadataRequestTopic> topics)
     {
         var change = broker.Metadata.NextChange();
-        while (outage.IsOngoing && topics.Exists(topic => IsLeaderOfAnyPartition(outage.Leader, FindRequestedTopic(broker.Image, topic))))
+        while (outage.IsOngoing
+            && topics.Exists(topic => IsLeaderOfAnyPartition(outage.Leader, FindRequestedTopic(broker.Image, topic))))
         {
             await outage.WaitAsync(change);
             change = broker.Metadata.NextChange();
         }
     }
 
-    private static bool IsLeaderOfAnyPartition(int brokerId, TopicImage? topic) => topic?.Partitions.Any(partition => partition.Leader == brokerId) == true;
+    private static bool IsLeaderOfAnyPartition(int brokerId, TopicImage? topic) =>
+        topic?.Partitions.Any(partition => partition.Leader == brokerId) == true;
 
-    private static TopicImage? FindRequestedTopic(MetadataImage image, MetadataRequest.MetadataRequestTopic requested) =>
+    private static TopicImage? FindRequestedTopic(
+        MetadataImage image, MetadataRequest.MetadataRequestTopic requested) =>
         requested.TopicId != Guid.Empty ? image.FindTopic(requested.TopicId) : image.FindTopic(requested.Name ?? "");
 
-    private static void AddAuthorizedOperations(RequestContext context, MetadataRequest request, MetadataResponse response)
+    private static void AddAuthorizedOperations(
+        RequestContext context, MetadataRequest request, MetadataResponse response)
     {
-        if (request.IncludeClusterAuthorizedOperations && context.ApiVersion is >= FirstOperationsVersion and <= LastClusterOperationsVersion)
+        if (request.IncludeClusterAuthorizedOperations
+            && context.ApiVersion is >= FirstOperationsVersion and <= LastClusterOperationsVersion)
         {
             response.ClusterAuthorizedOperations = context.OperationsOnCluster();
         }
@@ -120,7 +138,8 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 
     private static readonly IReadOnlyDictionary<string, ErrorCode> NoErrors = new Dictionary<string, ErrorCode>();
 
-    private async ValueTask<IReadOnlyDictionary<string, ErrorCode>> CreateMissingTopicsAsync(RequestContext context, MetadataRequest request)
+    private async ValueTask<IReadOnlyDictionary<string, ErrorCode>> CreateMissingTopicsAsync(
+        RequestContext context, MetadataRequest request)
     {
         var hasClientOptedOut = context.ApiVersion >= AutoCreationFlagVersion && !request.AllowAutoTopicCreation;
         if (hasClientOptedOut || !autoCreation.Enabled)
@@ -130,7 +149,8 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 
         var image = broker.Image;
         var missing = request.Topics!
-            .Where(topic => topic.TopicId == Guid.Empty && topic.Name is not null && image.FindTopic(topic.Name) is null)
+            .Where(
+                topic => topic.TopicId == Guid.Empty && topic.Name is not null && image.FindTopic(topic.Name) is null)
             .Select(topic => topic.Name!)
             .Where(name => context.WouldAllow(Operation.Describe, Resource.Topic(name)))
             .ToList();
@@ -164,7 +184,12 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         if (isNameKnown && !context.Allows(Operation.Describe, Resource.Topic(topic?.Name ?? requested.Name ?? "")))
         {
             // Return only what the client sent: it must not learn whether the topic exists, or its name.
-            return new() { ErrorCode = ErrorCode.TopicAuthorizationFailed, Name = byId ? null : requested.Name, TopicId = requested.TopicId };
+            return new()
+            {
+                ErrorCode = ErrorCode.TopicAuthorizationFailed,
+                Name = byId ? null : requested.Name,
+                TopicId = requested.TopicId,
+            };
         }
 
         if (topic is not null)
@@ -174,7 +199,12 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 
         if (byId)
         {
-            return new() { ErrorCode = ErrorCode.UnknownTopicId, Name = version >= TopicIdVersion ? null : "", TopicId = requested.TopicId };
+            return new()
+            {
+                ErrorCode = ErrorCode.UnknownTopicId,
+                Name = version >= TopicIdVersion ? null : "",
+                TopicId = requested.TopicId,
+            };
         }
 
         var name = requested.Name ?? "";

@@ -6,7 +6,8 @@ namespace Milena.Broker.Handlers;
 
 /// <summary>Where a leader epoch ends for a consumer that may have got it from the source of a mirror.</summary>
 /// <remarks>
-/// The log does not have the source's epochs. Its own response would send such a consumer to the log's start, or make it reset its offset.
+/// The log does not have the source's epochs. Its own response would send such a consumer to the log's start, or make
+/// it reset its offset.
 /// </remarks>
 internal static class MirroredEpochs
 {

@@ -6,11 +6,13 @@ namespace Milena.Broker.Handlers;
 
 /// <summary>Charges one request to its client's quota of created and deleted partitions (KIP-599).</summary>
 /// <param name="strictFrom">
-/// The first version that can be refused. Older clients do not know the error, so they are served and throttled afterwards.
+/// The first version that can be refused. Older clients do not know the error, so they are served and throttled
+/// afterwards.
 /// </param>
 internal sealed class MutationQuota(BrokerContext broker, RequestContext context, short strictFrom)
 {
-    public const string Exceeded = "The client has used up its quota of changes to partitions (controller_mutation_rate).";
+    public const string Exceeded =
+        "The client has used up its quota of changes to partitions (controller_mutation_rate).";
 
     private readonly Dictionary<string, long> _chargedPartitionsByTopic = [];
     private bool _mustThrottle;
@@ -29,7 +31,10 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
         return rejected;
     }
 
-    /// <summary>Gives back the charge for a topic that the controller has refused. Without its response, the change may have happened.</summary>
+    /// <summary>
+    /// Gives back the charge for a topic that the controller has refused. Without its response, the change may have
+    /// happened.
+    /// </summary>
     public void RefundIfRefused(string topic, ErrorCode result)
     {
         var isRefused = result is not (ErrorCode.None or ErrorCode.RequestTimedOut or ErrorCode.NotController);
@@ -63,7 +68,9 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
         {
             _mustThrottle = ChargePartitions(partitions) > TimeSpan.Zero;
         }
-        else if (broker.MutationQuotas.TryTake(QuotaKeys.ControllerMutationRate, principal, context.ClientId, partitions) > TimeSpan.Zero)
+        else if (broker.MutationQuotas.TryTake(
+            QuotaKeys.ControllerMutationRate, principal, context.ClientId, partitions)
+            > TimeSpan.Zero)
         {
             _mustThrottle = true;
             return false;
@@ -74,5 +81,6 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
     }
 
     private TimeSpan ChargePartitions(long partitions) =>
-        broker.MutationQuotas.Take(QuotaKeys.ControllerMutationRate, context.Connection.Principal, context.ClientId, partitions);
+        broker.MutationQuotas.Take(
+            QuotaKeys.ControllerMutationRate, context.Connection.Principal, context.ClientId, partitions);
 }

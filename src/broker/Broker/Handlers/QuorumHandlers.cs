@@ -8,14 +8,17 @@ using Milena.Security;
 namespace Milena.Broker.Handlers;
 
 /// <summary>
-/// Describes the voters and observers of the metadata quorum and their progress, as the leader sees them (KIP-595, KIP-836, KIP-853).
+/// Describes the voters and observers of the metadata quorum and their progress, as the leader sees them (KIP-595,
+/// KIP-836, KIP-853).
 /// </summary>
-public sealed class DescribeQuorumHandler(BrokerContext broker, ReplicatedMetadataLog quorum) : GuardedApiHandler<DescribeQuorumRequest>(
-    ApiKey.DescribeQuorum, new(0, 2), [new(Operation.Describe, ResourceType.Cluster)])
+public sealed class DescribeQuorumHandler(BrokerContext broker, ReplicatedMetadataLog quorum)
+    : GuardedApiHandler<DescribeQuorumRequest>(
+        ApiKey.DescribeQuorum, new(0, 2), [new(Operation.Describe, ResourceType.Cluster)])
 {
     private const short DirectoriesVersion = 2;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeQuorumRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeQuorumRequest request)
     {
         var timeout = TimeSpan.FromMilliseconds(broker.Settings.GetInt("request.timeout.ms"));
         var (response, error) = await QuorumCalls.RequestAsync(quorum, request, timeout);
@@ -28,7 +31,8 @@ public sealed class DescribeQuorumHandler(BrokerContext broker, ReplicatedMetada
         {
             response.Nodes.Clear();
             var partitions = response.Topics.SelectMany(topic => topic.Partitions);
-            foreach (var replica in partitions.SelectMany(partition => partition.CurrentVoters.Concat(partition.Observers)))
+            foreach (var replica in partitions.SelectMany(
+                partition => partition.CurrentVoters.Concat(partition.Observers)))
             {
                 replica.ReplicaDirectoryId = Guid.Empty;
             }
@@ -45,7 +49,8 @@ public sealed class DescribeQuorumHandler(BrokerContext broker, ReplicatedMetada
 public sealed class AddRaftVoterHandler(ReplicatedMetadataLog quorum) : GuardedApiHandler<AddRaftVoterRequest>(
     ApiKey.AddRaftVoter, new(0, 1), [new(Operation.Alter, ResourceType.Cluster)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddRaftVoterRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AddRaftVoterRequest request)
     {
         var (response, error) = await QuorumCalls.RequestAsync(quorum, request, QuorumCalls.ChangeTimeout);
         if (response is null || response.ErrorCode == ErrorCode.NotLeaderOrFollower)
@@ -64,7 +69,8 @@ public sealed class AddRaftVoterHandler(ReplicatedMetadataLog quorum) : GuardedA
 public sealed class RemoveRaftVoterHandler(ReplicatedMetadataLog quorum) : GuardedApiHandler<RemoveRaftVoterRequest>(
     ApiKey.RemoveRaftVoter, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RemoveRaftVoterRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, RemoveRaftVoterRequest request)
     {
         var (response, error) = await QuorumCalls.RequestAsync(quorum, request, QuorumCalls.ChangeTimeout);
         if (response is null || response.ErrorCode == ErrorCode.NotLeaderOrFollower)
@@ -81,13 +87,14 @@ public sealed class RemoveRaftVoterHandler(ReplicatedMetadataLog quorum) : Guard
 
 /// <summary>Asks the quorum's leader on a client's behalf.</summary>
 /// <remarks>
-/// The leader may have changed when the request arrives. Clients expect NOT_LEADER_OR_FOLLOWER only from controllers, so a broker returns
-/// NOT_CONTROLLER, which they retry.
+/// The leader may have changed when the request arrives. Clients expect NOT_LEADER_OR_FOLLOWER only from controllers,
+/// so a broker returns NOT_CONTROLLER, which they retry.
 /// </remarks>
 internal static class QuorumCalls
 {
     /// <summary>Longer than the leader takes for a change of the voters, whatever the client allows it.</summary>
-    public static readonly TimeSpan ChangeTimeout = TimeSpan.FromMilliseconds(new QuorumSettings().VoterChangeMaxMs) + TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan ChangeTimeout = TimeSpan.FromMilliseconds(new QuorumSettings().VoterChangeMaxMs)
+        + TimeSpan.FromSeconds(2);
 
     /// <returns>The error applies if there is no response, or if the responding node is not the leader.</returns>
     public static async Task<(TResponse? Response, ErrorCode Error)> RequestAsync<TResponse>(

@@ -14,12 +14,18 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
     private const sbyte Default = 1;
     private const sbyte AnyName = 2;
 
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeClientQuotasRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeClientQuotasRequest request)
     {
         var (error, message) = ValidateFilter(request.Components);
         if (error != ErrorCode.None)
         {
-            return ResponseTo(new DescribeClientQuotasResponse { ErrorCode = error, ErrorMessage = ErrorText.Clip(message), Entries = null });
+            return ResponseTo(new DescribeClientQuotasResponse
+            {
+                ErrorCode = error,
+                ErrorMessage = ErrorText.Clip(message),
+                Entries = null,
+            });
         }
 
         var entries = broker.Image.Access.Quotas
@@ -47,7 +53,12 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
     }
 
     protected override IResponseMessage Reject(DescribeClientQuotasRequest request, short version, ErrorCode error) =>
-        new DescribeClientQuotasResponse { ErrorCode = error, ErrorMessage = RequestAuthorization.Explain(error), Entries = null };
+        new DescribeClientQuotasResponse
+        {
+            ErrorCode = error,
+            ErrorMessage = RequestAuthorization.Explain(error),
+            Entries = null,
+        };
 
     private static bool MatchesFilter(DescribeClientQuotasRequest request, QuotaEntity entity)
     {
@@ -73,7 +84,8 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
         return true;
     }
 
-    private static (ErrorCode Error, string? Message) ValidateFilter(List<DescribeClientQuotasRequest.ComponentData> components)
+    private static (ErrorCode Error, string? Message) ValidateFilter(
+        List<DescribeClientQuotasRequest.ComponentData> components)
     {
         foreach (var component in components)
         {
@@ -84,7 +96,8 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
 
             if (component.EntityType is not (QuotaEntity.UserType or QuotaEntity.ClientIdType or QuotaEntity.IpType))
             {
-                return (ErrorCode.UnsupportedVersion, $"There are quotas for a user, a client-id or an ip, and none for '{component.EntityType}'.");
+                return (ErrorCode.UnsupportedVersion,
+                    $"There are quotas for a user, a client-id or an ip, and none for '{component.EntityType}'.");
             }
 
             var isValidMatch = component.MatchType switch
@@ -120,14 +133,19 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
 public sealed class AlterClientQuotasHandler(BrokerContext broker) : ForwardingHandler<AlterClientQuotasRequest>(
     broker, ApiKey.AlterClientQuotas, new(0, 1), [new(Operation.AlterConfigs, ResourceType.Cluster)])
 {
-    protected override AlterClientQuotasResponse Failed(AlterClientQuotasRequest request, ErrorCode error, string? message) => new()
-    {
-        Entries = request.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData
+    protected override AlterClientQuotasResponse Failed(
+        AlterClientQuotasRequest request, ErrorCode error, string? message) => new()
         {
-            ErrorCode = error,
-            ErrorMessage = message,
-            Entity = entry.Entity.ConvertAll(
-                part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
-        }),
-    };
+            Entries = request.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData
+            {
+                ErrorCode = error,
+                ErrorMessage = message,
+                Entity = entry.Entity.ConvertAll(
+                    part => new AlterClientQuotasResponse.EntityData
+                    {
+                        EntityType = part.EntityType,
+                        EntityName = part.EntityName,
+                    }),
+            }),
+        };
 }

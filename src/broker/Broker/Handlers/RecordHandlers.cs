@@ -9,24 +9,34 @@ using Milena.Tier;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Deletes the records below an offset of each partition, and responds when no replica on a running broker has them any more.</summary>
+/// <summary>
+/// Deletes the records below an offset of each partition, and responds when no replica on a running broker has them any
+/// more.
+/// </summary>
 public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<DeleteRecordsRequest>(
     ApiKey.DeleteRecords, new(0, 2), [new(Operation.Delete, ResourceType.Topic)])
 {
     private const long UnknownOffset = -1;
 
-    /// <param name="Local">For the leader's own deletion. The request's timeout does not limit that, as in Kafka.</param>
+    /// <param name="Local">
+    /// For the leader's own deletion. The request's timeout does not limit that, as in Kafka.
+    /// </param>
     /// <param name="Followers">The request's timeout.</param>
     /// <param name="Store">For the tiered storage.</param>
-    private readonly record struct Timeouts(CancellationToken Local, CancellationToken Followers, CancellationToken Store);
+    private readonly record struct Timeouts(
+        CancellationToken Local, CancellationToken Followers, CancellationToken Store);
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteRecordsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DeleteRecordsRequest request)
     {
-        using var requestTimeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, request.TimeoutMs)), broker.Time);
-        using var followers = CancellationTokenSource.CreateLinkedTokenSource(requestTimeout.Token, context.Connection.Closed);
+        using var requestTimeout =
+            new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, request.TimeoutMs)), broker.Time);
+        using var followers = CancellationTokenSource.CreateLinkedTokenSource(
+            requestTimeout.Token, context.Connection.Closed);
         var localMs = Math.Max(1, Math.Max(request.TimeoutMs, broker.Settings.GetInt("request.timeout.ms")));
         using var localTimeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(localMs), broker.Time);
-        using var local = CancellationTokenSource.CreateLinkedTokenSource(localTimeout.Token, context.Connection.Closed);
+        using var local = CancellationTokenSource.CreateLinkedTokenSource(
+            localTimeout.Token, context.Connection.Closed);
         var storeToken = request.TimeoutMs > 0 ? followers.Token : local.Token;
         var timeouts = new Timeouts(local.Token, followers.Token, storeToken);
         var response = new DeleteRecordsResponse();
@@ -38,19 +48,21 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
                 response.Topics.Add(new()
                 {
                     Name = topic.Name,
-                    Partitions = topic.Partitions.ConvertAll(partition => new DeleteRecordsResponse.DeleteRecordsPartitionResult
-                    {
-                        PartitionIndex = partition.PartitionIndex,
-                        ErrorCode = error,
-                        LowWatermark = UnknownOffset,
-                    }),
+                    Partitions = topic.Partitions.ConvertAll(
+                        partition => new DeleteRecordsResponse.DeleteRecordsPartitionResult
+                        {
+                            PartitionIndex = partition.PartitionIndex,
+                            ErrorCode = error,
+                            LowWatermark = UnknownOffset,
+                        }),
                 });
                 continue;
             }
 
             // Delete in parallel, because all partitions wait for the same followers.
             var results = await Task.WhenAll(topic.Partitions.Select(
-                partition => DeleteFromPartitionAsync(new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, timeouts)));
+                partition => DeleteFromPartitionAsync(
+                    new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, timeouts)));
             response.Topics.Add(new() { Name = topic.Name, Partitions = [.. results] });
         }
 
@@ -67,7 +79,8 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         return result.Error;
     }
 
-    private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteFromPartitionAsync(TopicPartition partition, long offset, Timeouts timeouts)
+    private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteFromPartitionAsync(
+        TopicPartition partition, long offset, Timeouts timeouts)
     {
         var (error, lowWatermark) = ValidateDeletion(partition, out var replica);
         if (error == ErrorCode.None)
@@ -109,13 +122,16 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     }
 
     /// <summary>
-    /// Deletes the records and waits for all available replicas. A replica that kept them could become the leader and serve them again.
+    /// Deletes the records and waits for all available replicas. A replica that kept them could become the leader and
+    /// serve them again.
     /// </summary>
-    private async Task<(ErrorCode Error, long LowWatermark)> DeleteOnAllReplicasAsync(Replica replica, long offset, Timeouts timeouts)
+    private async Task<(ErrorCode Error, long LowWatermark)> DeleteOnAllReplicasAsync(
+        Replica replica, long offset, Timeouts timeouts)
     {
         bool IsAwaited(int brokerId) => IsReplicaAvailable(replica.TopicPartition, brokerId);
         var leaderEpoch = replica.Leadership.Epoch;
-        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Actor.Tell(new ReplicaActor.MoveLogStart(offset, reply), ActorRefs.NoSender);
         try
         {
@@ -125,7 +141,8 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
                 return (error, start);
             }
 
-            // Wait even if the offset was already deleted: a client that retries after a timeout needs the same guarantee.
+            // Wait even if the offset was already deleted: a client that retries after a timeout needs the same
+            // guarantee.
             var targetOffset = offset < 0 ? start : offset;
             if (!await replica.WhenDeletedAsync(targetOffset, leaderEpoch, IsAwaited, timeouts.Followers))
             {
@@ -137,7 +154,8 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
                 return (ErrorCode.None, replica.LowWatermark(IsAwaited));
             }
 
-            // The store comes last: no replica that could lead next has the records now, so none copies them there again.
+            // The store comes last: no replica that could lead next has the records now, so none copies them there
+            // again.
             return await DeleteFromTierAsync(replica, targetOffset, leaderEpoch, timeouts.Store);
         }
         catch (TierStoreException)
@@ -147,7 +165,9 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         }
         catch (OperationCanceledException)
         {
-            var lowWatermark = replica.Log.Settings.RemoteStorageEnable ? UnknownOffset : replica.LowWatermark(IsAwaited);
+            var lowWatermark = replica.Log.Settings.RemoteStorageEnable
+                ? UnknownOffset
+                : replica.LowWatermark(IsAwaited);
             return (ErrorCode.RequestTimedOut, lowWatermark);
         }
     }

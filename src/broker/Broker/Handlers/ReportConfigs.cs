@@ -9,7 +9,10 @@ using Milena.Settings;
 
 namespace Milena.Broker.Handlers;
 
-/// <summary>Adds the <see cref="NodeReports"/> and the <see cref="GroupsReport"/> that a client has named to this broker's settings.</summary>
+/// <summary>
+/// Adds the <see cref="NodeReports"/> and the <see cref="GroupsReport"/> that a client has named to this broker's
+/// settings.
+/// </summary>
 internal static class ReportConfigs
 {
     public static async ValueTask AddAsync(
@@ -20,8 +23,11 @@ internal static class ReportConfigs
             .FirstOrDefault(pair => IsSingleBroker(pair.First) && pair.Second.ErrorCode == ErrorCode.None);
         var names = GetReportNames(broker, resource?.ConfigurationKeys ?? []);
 
-        // Describe on the cluster is enough: it already reveals connector failures (REST API) and the ACLs of groups (DescribeAcls).
-        if (names.Count == 0 || broker.Report is not { } report || context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)
+        // Describe on the cluster is enough: it already reveals connector failures (REST API) and the ACLs of groups
+        // (DescribeAcls).
+        if (names.Count == 0
+            || broker.Report is not { } report
+            || context.Check(Operation.Describe, Resource.Cluster) != ErrorCode.None)
         {
             return;
         }

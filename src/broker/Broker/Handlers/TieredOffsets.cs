@@ -26,14 +26,18 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             effectiveMs = long.Parse(setting, CultureInfo.InvariantCulture);
         }
 
-        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Min(effectiveMs, int.MaxValue)), broker.Time);
+        using var timeout =
+            new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Min(effectiveMs, int.MaxValue)), broker.Time);
         await Task.WhenAll(lookUps.Select(lookUp => lookUp(timeout.Token)));
     }
 
     /// <summary>Updates a response from the local log with the older records in the tiered storage.</summary>
     /// <returns>False when the tiered storage cannot be asked now.</returns>
     public async ValueTask<bool> TryAddAsync(
-        Replica replica, long timestamp, ListOffsetsResponse.ListOffsetsPartitionResponse response, CancellationToken cancellationToken)
+        Replica replica,
+        long timestamp,
+        ListOffsetsResponse.ListOffsetsPartitionResponse response,
+        CancellationToken cancellationToken)
     {
         if (timestamp is ListOffsetsHandler.Latest or ListOffsetsHandler.EarliestLocal)
         {
@@ -46,7 +50,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             return false;
         }
 
-        var asksForUploadProgress = timestamp is ListOffsetsHandler.LatestTiered or ListOffsetsHandler.EarliestPendingUpload;
+        var asksForUploadProgress =
+            timestamp is ListOffsetsHandler.LatestTiered or ListOffsetsHandler.EarliestPendingUpload;
         if (asksForUploadProgress && broker.Replicas.Tiers?.Failure is not null)
         {
             // Operators use these lookups to check the copying, so report that it is failing.
@@ -105,7 +110,8 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             await LookupSlots.WaitAsync(cancellationToken);
             try
             {
-                if (await tier.FindByTimestampAsync(targetTimestamp, localStart, cancellationToken) is { IsFound: true } found)
+                if (await tier.FindByTimestampAsync(targetTimestamp, localStart, cancellationToken)
+                    is { IsFound: true } found)
                 {
                     response.Offset = found.Offset;
                     response.Timestamp = found.TimestampMs;

@@ -43,7 +43,9 @@ public static class TokenHandlers
             FindTokenAsync(broker, () => broker.Image.Access.Tokens.GetValueOrDefault(id));
     }
 
-    /// <summary>A client that logged in with a token may not use these APIs. Otherwise it could create new tokens for ever.</summary>
+    /// <summary>
+    /// A client that logged in with a token may not use these APIs. Otherwise it could create new tokens for ever.
+    /// </summary>
     internal static bool MayRequestTokens(RequestContext context)
     {
         var principal = context.Connection.Principal;
@@ -94,13 +96,15 @@ public static class TokenHandlers
 }
 
 /// <summary>Creates a token for the client's own user, or for another one (KIP-373), through the controller.</summary>
-internal sealed class CreateDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens) : ApiHandler<CreateDelegationTokenRequest>(
-    ApiKey.CreateDelegationToken, new(1, 3), [new(Operation.CreateTokens, ResourceType.User)])
+internal sealed class CreateDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens)
+    : ApiHandler<CreateDelegationTokenRequest>(
+        ApiKey.CreateDelegationToken, new(1, 3), [new(Operation.CreateTokens, ResourceType.User)])
 {
     private const int MaxRenewers = 100;
     private const int MaxNameLength = 1000;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CreateDelegationTokenRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, CreateDelegationTokenRequest request)
     {
         var requester = context.Connection.Principal;
         var owner = requester;
@@ -136,10 +140,12 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
         return response;
     }
 
-    private static ErrorCode ValidateRequest(RequestContext context, Principal owner, CreateDelegationTokenRequest forwarded)
+    private static ErrorCode ValidateRequest(
+        RequestContext context, Principal owner, CreateDelegationTokenRequest forwarded)
     {
         var isOwn = Principal.ByName.Equals(owner, context.Connection.Principal);
-        // A delegation token cannot carry the groups of the token that the client has logged in with, and would escape the rules that deny them.
+        // A delegation token cannot carry the groups of the token that the client has logged in with, and would escape
+        // the rules that deny them.
         var losesGroups = isOwn && context.Connection.Principal.Groups.Count > 0;
         if (!TokenHandlers.MayRequestTokens(context) || losesGroups)
         {
@@ -151,12 +157,14 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
             return ErrorCode.DelegationTokenAuthorizationFailed;
         }
 
-        if (!TokenHandlers.IsUser(owner.Type) || !forwarded.Renewers.TrueForAll(renewer => TokenHandlers.IsUser(renewer.PrincipalType)))
+        if (!TokenHandlers.IsUser(owner.Type)
+            || !forwarded.Renewers.TrueForAll(renewer => TokenHandlers.IsUser(renewer.PrincipalType)))
         {
             return ErrorCode.InvalidPrincipalType;
         }
 
-        var hasLongName = owner.Name.Length > MaxNameLength || forwarded.Renewers.Exists(renewer => renewer.PrincipalName.Length > MaxNameLength);
+        var hasLongName = owner.Name.Length > MaxNameLength
+            || forwarded.Renewers.Exists(renewer => renewer.PrincipalName.Length > MaxNameLength);
         // The list of renewers also holds the requester.
         var hasTooManyRenewers = forwarded.Renewers.Count > MaxRenewers + 1;
         return hasLongName || hasTooManyRenewers ? ErrorCode.InvalidRequest : ErrorCode.None;
@@ -167,7 +175,8 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
 internal sealed class RenewDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens)
     : ApiHandler<RenewDelegationTokenRequest>(ApiKey.RenewDelegationToken, new(1, 2), [])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RenewDelegationTokenRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, RenewDelegationTokenRequest request)
     {
         var (id, rejection) = await TokenHandlers.ResolveTokenIdAsync(broker, tokens, context, request.Hmac);
         if (rejection != ErrorCode.None)
@@ -185,7 +194,8 @@ internal sealed class RenewDelegationTokenHandler(BrokerContext broker, Delegati
 internal sealed class ExpireDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens)
     : ApiHandler<ExpireDelegationTokenRequest>(ApiKey.ExpireDelegationToken, new(1, 2), [])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ExpireDelegationTokenRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ExpireDelegationTokenRequest request)
     {
         var (id, rejection) = await TokenHandlers.ResolveTokenIdAsync(broker, tokens, context, request.Hmac);
         if (rejection != ErrorCode.None)
@@ -200,15 +210,18 @@ internal sealed class ExpireDelegationTokenHandler(BrokerContext broker, Delegat
 }
 
 /// <summary>Lists the tokens that the client may see, with their secrets.</summary>
-internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens) : ApiHandler<DescribeDelegationTokenRequest>(
-    ApiKey.DescribeDelegationToken, new(1, 3),
-    [new(Operation.Describe, ResourceType.DelegationToken), new(Operation.DescribeTokens, ResourceType.User)])
+internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, DelegationTokens tokens)
+    : ApiHandler<DescribeDelegationTokenRequest>(
+        ApiKey.DescribeDelegationToken, new(1, 3),
+        [new(Operation.Describe, ResourceType.DelegationToken), new(Operation.DescribeTokens, ResourceType.User)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeDelegationTokenRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeDelegationTokenRequest request)
     {
         if (!TokenHandlers.MayRequestTokens(context))
         {
-            return ResponseTo(new DescribeDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed });
+            return ResponseTo(
+                new DescribeDelegationTokenResponse { ErrorCode = ErrorCode.DelegationTokenRequestNotAllowed });
         }
 
         var client = context.Connection.Principal.ToString();
@@ -245,7 +258,11 @@ internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, Deleg
             Renewers =
             [
                 .. token.Renewers.Select(Principal.Parse).Select(principal =>
-                    new DescribeDelegationTokenResponse.DescribedDelegationTokenRenewer { PrincipalType = principal.Type, PrincipalName = principal.Name })
+                    new DescribeDelegationTokenResponse.DescribedDelegationTokenRenewer
+                    {
+                        PrincipalType = principal.Type,
+                        PrincipalName = principal.Name,
+                    })
             ],
         };
     }

@@ -22,17 +22,26 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
     private const short ConfigsVersion = 5;
     private const short StrictQuotaVersion = 6;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CreateTopicsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, CreateTopicsRequest request)
     {
-        var rejected = context.TakeRejected(request.Topics, Operation.Create, topic => Resource.Topic(topic.Name), elsewhere: Resource.Cluster);
+        var rejected = context.TakeRejected(
+            request.Topics, Operation.Create, topic => Resource.Topic(topic.Name), elsewhere: Resource.Cluster);
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
-        var overQuota = request.ValidateOnly ? [] : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
+        var overQuota = request.ValidateOnly
+            ? []
+            : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
         var response = await CreateTopicsAsync(context, request);
         response.Topics.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
-        response.Topics.AddRange(overQuota.Select(topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Topics.AddRange(
+            overQuota.Select(
+                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Topics.AddRange(rejected.Select(
-            topic => CreateTopicError(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
+            topic => CreateTopicError(
+                topic,
+                ErrorCode.TopicAuthorizationFailed,
+                RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
         return response;
     }
 
@@ -60,12 +69,16 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
         var (response, error) = await ControllerCalls.RequestAsync(broker, request, request.TimeoutMs);
         if (response is null)
         {
-            return new CreateTopicsResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) };
+            return new CreateTopicsResponse
+            {
+                Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)),
+            };
         }
 
         if (!request.ValidateOnly)
         {
-            await broker.WhenLeadingAsync(response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None).Select(topic => topic.Name));
+            await broker.WhenLeadingAsync(
+                response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None).Select(topic => topic.Name));
         }
 
         if (context.ApiVersion >= ConfigsVersion)
@@ -95,7 +108,8 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
     }
 
     /// <summary>The settings as DescribeConfigs would report them, even if the topic was only validated.</summary>
-    private List<CreateTopicsResponse.CreatableTopicConfigs> DescribeTopicConfigs(string topic, List<CreateTopicsRequest.CreatableTopicConfig> overrides)
+    private List<CreateTopicsResponse.CreatableTopicConfigs> DescribeTopicConfigs(
+        string topic, List<CreateTopicsRequest.CreatableTopicConfig> overrides)
     {
         var configs = new List<CreateTopicsResponse.CreatableTopicConfigs>();
         foreach (var definition in SettingTable.Topic.All.OrderBy(setting => setting.Name, StringComparer.Ordinal))
@@ -125,7 +139,11 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
 public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<DeleteTopicsRequest>(
     ApiKey.DeleteTopics,
     new(1, 6),
-    [new(Operation.Delete, ResourceType.Cluster), new(Operation.Delete, ResourceType.Topic), new(Operation.Describe, ResourceType.Topic)])
+    [
+        new(Operation.Delete, ResourceType.Cluster),
+        new(Operation.Delete, ResourceType.Topic),
+        new(Operation.Describe, ResourceType.Topic),
+    ])
 {
     private const short DeletionDisabledErrorVersion = 3;
 
@@ -133,7 +151,8 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
 
     private const short StatesVersion = 6;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteTopicsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DeleteTopicsRequest request)
     {
         var topics = request.Topics;
         if (context.ApiVersion < StatesVersion)
@@ -156,21 +175,24 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         var rejected = TakeUnauthorizedTopics(context, topics);
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
         var overQuota = quota.TakeExceeding(topics, topic => topic.Name ?? "", CountPartitions);
-        var (response, error) = await ControllerCalls.RequestAsync(broker, new DeleteTopicsRequest { Topics = topics }, request.TimeoutMs);
+        var (response, error) = await ControllerCalls.RequestAsync(
+            broker, new DeleteTopicsRequest { Topics = topics }, request.TimeoutMs);
         response ??= CreateErrorResponse(topics, error);
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Responses.AddRange(rejected);
-        response.Responses.AddRange(overQuota.Select(topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Responses.AddRange(
+            overQuota.Select(
+                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         return response;
     }
 
     /// <summary>
-    /// Removes the topics that the client may not delete from the list. The results reveal a topic's name and existence only if the client may
-    /// describe it.
+    /// Removes the topics that the client may not delete from the list. The results reveal a topic's name and existence
+    /// only if the client may describe it.
     /// </summary>
     /// <remarks>
-    /// The controller checks no permissions, and may know a topic that this broker has not seen yet. Such a topic is forwarded only if the client is
-    /// authorized for its name, or for the whole cluster.
+    /// The controller checks no permissions, and may know a topic that this broker has not seen yet. Such a topic is
+    /// forwarded only if the client is authorized for its name, or for the whole cluster.
     /// </remarks>
     private IEnumerable<DeleteTopicsResponse.DeletableTopicResult> TakeUnauthorizedTopics(
         RequestContext context, List<DeleteTopicsRequest.DeleteTopicState> topics)
@@ -226,7 +248,8 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         return existing?.Partitions.Length ?? 0;
     }
 
-    private static DeleteTopicsResponse CreateErrorResponse(List<DeleteTopicsRequest.DeleteTopicState> topics, ErrorCode error) =>
+    private static DeleteTopicsResponse CreateErrorResponse(
+        List<DeleteTopicsRequest.DeleteTopicState> topics, ErrorCode error) =>
         new() { Responses = topics.ConvertAll(topic => CreateTopicError(topic, error)) };
 
     private static DeleteTopicsResponse.DeletableTopicResult CreateTopicError(
@@ -240,23 +263,35 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
 {
     private const short StrictQuotaVersion = 3;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CreatePartitionsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, CreatePartitionsRequest request)
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Alter, topic => Resource.Topic(topic.Name));
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
-        var overQuota = request.ValidateOnly ? [] : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
+        var overQuota = request.ValidateOnly
+            ? []
+            : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
         var (response, error) = await ControllerCalls.RequestAsync(broker, request, request.TimeoutMs);
         if (response is not null && !request.ValidateOnly)
         {
-            await broker.WhenLeadingAsync(response.Results.Where(topic => topic.ErrorCode == ErrorCode.None).Select(topic => topic.Name));
+            await broker.WhenLeadingAsync(
+                response.Results.Where(topic => topic.ErrorCode == ErrorCode.None).Select(topic => topic.Name));
         }
 
-        response ??= new CreatePartitionsResponse { Results = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) };
+        response ??= new CreatePartitionsResponse
+        {
+            Results = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)),
+        };
         response.Results.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
-        response.Results.AddRange(overQuota.Select(topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Results.AddRange(
+            overQuota.Select(
+                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Results.AddRange(rejected.Select(
-            topic => CreateTopicError(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
+            topic => CreateTopicError(
+                topic,
+                ErrorCode.TopicAuthorizationFailed,
+                RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
         return response;
     }
 
@@ -275,7 +310,10 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
         new() { Name = topic.Name, ErrorCode = error, ErrorMessage = message };
 }
 
-/// <summary>Forwards a client's request to the controller, and maps failures to error codes, retriable ones where a retry can help.</summary>
+/// <summary>
+/// Forwards a client's request to the controller, and maps failures to error codes, retriable ones where a retry can
+/// help.
+/// </summary>
 internal static class ControllerCalls
 {
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(5);
@@ -306,8 +344,8 @@ internal static class ControllerCalls
         }
         catch (InvalidOperationException)
         {
-            // The request is too large for a message between nodes, or the controller has another version. A retry cannot help; the log has the
-            // reason.
+            // The request is too large for a message between nodes, or the controller has another version. A retry
+            // cannot help; the log has the reason.
             return (null, ErrorCode.UnknownServerError);
         }
     }

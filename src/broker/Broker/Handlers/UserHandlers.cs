@@ -8,10 +8,12 @@ using Milena.Security.Authentication;
 namespace Milena.Broker.Handlers;
 
 /// <summary>Lists the users that can log in by SCRAM, without their secrets (KIP-554).</summary>
-public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : GuardedApiHandler<DescribeUserScramCredentialsRequest>(
-    ApiKey.DescribeUserScramCredentials, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
+public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker)
+    : GuardedApiHandler<DescribeUserScramCredentialsRequest>(
+        ApiKey.DescribeUserScramCredentials, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeUserScramCredentialsRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeUserScramCredentialsRequest request)
     {
         var users = broker.Image.Access.Users;
         var response = new DescribeUserScramCredentialsResponse();
@@ -26,7 +28,8 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
             var name = occurrences.Key;
             if (occurrences.Count() > 1)
             {
-                response.Results.Add(CreateUserError(name, ErrorCode.DuplicateResource, "Each user must appear at most once."));
+                response.Results.Add(
+                    CreateUserError(name, ErrorCode.DuplicateResource, "Each user must appear at most once."));
             }
             else if (users.TryGetValue(name, out var credentials))
             {
@@ -42,8 +45,13 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
         return ResponseTo(response);
     }
 
-    protected override IResponseMessage Reject(DescribeUserScramCredentialsRequest request, short version, ErrorCode error) =>
-        new DescribeUserScramCredentialsResponse { ErrorCode = error, ErrorMessage = RequestAuthorization.Explain(error) };
+    protected override IResponseMessage Reject(
+        DescribeUserScramCredentialsRequest request, short version, ErrorCode error) =>
+        new DescribeUserScramCredentialsResponse
+        {
+            ErrorCode = error,
+            ErrorMessage = RequestAuthorization.Explain(error),
+        };
 
     private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult DescribeUser(
         string name, UserCredentials credentials)
@@ -60,15 +68,18 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
         return result;
     }
 
-    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult CreateUserError(string name, ErrorCode error, string message) =>
+    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult CreateUserError(
+        string name, ErrorCode error, string message) =>
         new() { User = name, ErrorCode = error, ErrorMessage = message };
 }
 
 /// <summary>Adds, changes and removes users that log in by SCRAM, through the controller (KIP-554).</summary>
-public sealed class AlterUserScramCredentialsHandler(BrokerContext broker) : ForwardingHandler<AlterUserScramCredentialsRequest>(
-    broker, ApiKey.AlterUserScramCredentials, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
+public sealed class AlterUserScramCredentialsHandler(BrokerContext broker)
+    : ForwardingHandler<AlterUserScramCredentialsRequest>(
+        broker, ApiKey.AlterUserScramCredentials, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
 {
-    protected override AlterUserScramCredentialsResponse Failed(AlterUserScramCredentialsRequest request, ErrorCode error, string? message)
+    protected override AlterUserScramCredentialsResponse Failed(
+        AlterUserScramCredentialsRequest request, ErrorCode error, string? message)
     {
         var deletedUsers = request.Deletions.Select(deletion => deletion.Name);
         var upsertedUsers = request.Upsertions.Select(upsertion => upsertion.Name);
@@ -82,17 +93,26 @@ public sealed class AlterUserScramCredentialsHandler(BrokerContext broker) : For
     }
 }
 
-/// <summary>Returns the stored SCRAM keys, so that another cluster's mirror can copy them. The API is Milena's own.</summary>
+/// <summary>
+/// Returns the stored SCRAM keys, so that another cluster's mirror can copy them. The API is Milena's own.
+/// </summary>
 /// <remarks>
-/// Weak passwords can be guessed from the keys. So a client needs both Alter and ClusterAction, the permission of brokers.
+/// Weak passwords can be guessed from the keys. So a client needs both Alter and ClusterAction, the permission of
+/// brokers.
 /// </remarks>
 public sealed class DescribeScramKeysHandler(BrokerContext broker) : GuardedApiHandler<DescribeScramKeysRequest>(
-    ApiKey.DescribeScramKeys, new(0, 0), [new(Operation.Alter, ResourceType.Cluster), new(Operation.ClusterAction, ResourceType.Cluster)])
+    ApiKey.DescribeScramKeys,
+    new(0, 0),
+    [new(Operation.Alter, ResourceType.Cluster), new(Operation.ClusterAction, ResourceType.Cluster)])
 {
-    /// <summary>The local mirror service compares this cluster's keys with those of its source. Only principals with ClusterAction can log in as a service.</summary>
+    /// <summary>
+    /// The local mirror service compares this cluster's keys with those of its source. Only principals with
+    /// ClusterAction can log in as a service.
+    /// </summary>
     private static readonly Principal OwnMirror = Principal.Service("mirror");
 
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeScramKeysRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeScramKeysRequest request)
     {
         if (context.Connection.Principal != OwnMirror && !context.Allows(Operation.ClusterAction, Resource.Cluster))
         {
@@ -120,7 +140,9 @@ public sealed class DescribeScramKeysHandler(BrokerContext broker) : GuardedApiH
         new DescribeScramKeysResponse { ErrorCode = error };
 }
 
-/// <summary>Stores a user's keys as another cluster keeps them, through the controller. The API is Milena's own.</summary>
+/// <summary>
+/// Stores a user's keys as another cluster keeps them, through the controller. The API is Milena's own.
+/// </summary>
 public sealed class SetScramKeysHandler(BrokerContext broker) : ForwardingHandler<SetScramKeysRequest>(
     broker, ApiKey.SetScramKeys, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
 {

@@ -18,7 +18,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 {
     private readonly SchemaRequirements _requirements = new(broker);
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AppendToKeysRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AppendToKeysRequest request)
     {
         if (request.Appends.Count > KeyIndexes.MaxAppendsPerRequest)
         {
@@ -32,7 +33,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         foreach (var pending in pendingAppends)
         {
             var result = await pending;
-            response.Results.Add(new() { ErrorCode = result.Error, ErrorMessage = result.Message, Version = result.Version });
+            response.Results.Add(
+                new() { ErrorCode = result.Error, ErrorMessage = result.Message, Version = result.Version });
         }
 
         return response;
@@ -59,9 +61,11 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         return KeyIndexes.CheckLimits(keyBytes: 0, header.RecordCount);
     }
 
-    private async Task<KeyResult> AppendBatchAsync(RequestContext context, AppendToKeysRequest.KeyAppend append, int timeoutMs)
+    private async Task<KeyResult> AppendBatchAsync(
+        RequestContext context, AppendToKeysRequest.KeyAppend append, int timeoutMs)
     {
-        if (KeyTopics.FindLeader(broker, context, Operation.Write, append.TopicId, append.PartitionIndex, out var failure) is not { } leader)
+        if (KeyTopics.FindLeader(
+            broker, context, Operation.Write, append.TopicId, append.PartitionIndex, out var failure) is not { } leader)
         {
             return failure;
         }
@@ -69,7 +73,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         var topic = leader.TopicPartition.Topic;
         if (TopicNames.IsInternal(topic))
         {
-            return new KeyResult(ErrorCode.InvalidTopicException, $"The topic {topic} is internal: only the broker writes it.");
+            return new KeyResult(
+                ErrorCode.InvalidTopicException, $"The topic {topic} is internal: only the broker writes it.");
         }
 
         if (ReadOnlyTopics.FindRejectionReason(broker.Image, append.TopicId) is { } reason)
@@ -82,7 +87,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         {
             if (await schemas!.RefreshAsync(context.Connection.Closed) is { } problem)
             {
-                return new KeyResult(ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {problem}");
+                return new KeyResult(
+                    ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {problem}");
             }
 
             validatedAppend = ValidateBatch(leader, append, out failure, out _);
@@ -97,7 +103,10 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         if (result.Error != KeyIndexes.Conflict)
         {
             broker.Replicas.Traffic.Produced(
-                leader.TopicPartition.Topic, result.Error == ErrorCode.None, validatedAppend?.RecordCount ?? 0, append.Records.Length);
+                leader.TopicPartition.Topic,
+                result.Error == ErrorCode.None,
+                validatedAppend?.RecordCount ?? 0,
+                append.Records.Length);
         }
 
         return result;
@@ -105,7 +114,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
     /// <param name="needsSchemas">Whether the batch may pass once this broker has read the latest schemas.</param>
     /// <returns>Null if the batch is rejected.</returns>
-    private KeyAppend? ValidateBatch(Replica leader, AppendToKeysRequest.KeyAppend append, out KeyResult failure, out bool needsSchemas)
+    private KeyAppend? ValidateBatch(
+        Replica leader, AppendToKeysRequest.KeyAppend append, out KeyResult failure, out bool needsSchemas)
     {
         needsSchemas = false;
         if (FindProblem(append, append.Records.Memory.Span) is { } problem)
@@ -114,9 +124,12 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
             return null;
         }
 
-        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it retries.
+        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it
+        // retries.
         var batch = append.Records.Memory.ToArray();
-        var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } requirement ? new SchemaCheck(requirement, schemas) : null;
+        var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } requirement
+            ? new SchemaCheck(requirement, schemas)
+            : null;
         var keyCheck = new OneKey(KeyTopics.CreatePlacementCheck(broker, leader), schemaCheck);
         var rules = leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
         var validation = BatchValidator.Validate(batch, rules with { RecordCheck = keyCheck });
@@ -131,10 +144,17 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
         var storedBatch = recompressed?.Span.ToArray() ?? batch;
         return new KeyAppend(
-            storedBatch, validation.RecordCount, keyCheck.Key!.Value, keyCheck.AppendId, append.IsIdNew, append.ExpectedVersion);
+            storedBatch,
+            validation.RecordCount,
+            keyCheck.Key!.Value,
+            keyCheck.AppendId,
+            append.IsIdNew,
+            append.ExpectedVersion);
     }
 
-    /// <summary>Checks that all records of a batch have one key, and notes it with the append id of the last record.</summary>
+    /// <summary>
+    /// Checks that all records of a batch have one key, and notes it with the append id of the last record.
+    /// </summary>
     private sealed class OneKey(KeyPlacement placement, IRecordCheck? next) : IRecordCheck
     {
         public KeyHash? Key { get; private set; }
@@ -156,7 +176,8 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
             var id = KeyBatches.AppendIdOf(record);
             AppendId = id.IsEmpty ? null : hash.WithAppendId(id);
-            return KeyIndexes.CheckLimits(keyBytes: 0, appendIdBytes: id.Length) ?? placement.FindProblem(record.Key) ?? next?.FindProblem(record);
+            return KeyIndexes.CheckLimits(keyBytes: 0, appendIdBytes: id.Length)
+                ?? placement.FindProblem(record.Key) ?? next?.FindProblem(record);
         }
     }
 }

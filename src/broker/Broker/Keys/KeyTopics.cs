@@ -13,7 +13,12 @@ internal static class KeyTopics
     /// <summary>Finds the leader of a partition that has a key index and that the client may use.</summary>
     /// <returns>Null, with the reason in <paramref name="failure"/>, if there is none.</returns>
     public static Replica? FindLeader(
-        BrokerContext broker, RequestContext context, Operation operation, Guid topicId, int partition, out KeyResult failure)
+        BrokerContext broker,
+        RequestContext context,
+        Operation operation,
+        Guid topicId,
+        int partition,
+        out KeyResult failure)
     {
         var topic = broker.Image.FindTopic(topicId);
         if (topic is null)
@@ -54,7 +59,9 @@ internal static class KeyTopics
             return new KeyResult(ErrorCode.OffsetNotAvailable);
         }
 
-        return new KeyResult(ErrorCode.InvalidConfig, $"The topic {topic.Name} has no key index. Create a topic with {KeyIndexes.Setting}=true.");
+        return new KeyResult(
+            ErrorCode.InvalidConfig,
+            $"The topic {topic.Name} has no key index. Create a topic with {KeyIndexes.Setting}=true.");
     }
 
     /// <summary>Creates the check that keys belong in the leader's partition.</summary>
@@ -62,7 +69,9 @@ internal static class KeyTopics
         new(leader.Id.Partition, broker.Image.FindTopic(leader.Id.TopicId)?.Partitions.Length ?? 1, next);
 }
 
-/// <summary>Rejects keys that a read by key could not find: those of another partition, and those past the limit.</summary>
+/// <summary>
+/// Rejects keys that a read by key could not find: those of another partition, and those past the limit.
+/// </summary>
 /// <param name="next">The topic's other conditions; null for none.</param>
 internal sealed class KeyPlacement(int partition, int partitions, IRecordCheck? next) : IRecordCheck
 {

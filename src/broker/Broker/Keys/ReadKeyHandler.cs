@@ -18,7 +18,8 @@ public sealed class ReadKeyHandler(BrokerContext broker)
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ReadKeyRequest request)
     {
-        var leader = KeyTopics.FindLeader(broker, context, Operation.Read, request.TopicId, request.PartitionIndex, out var failure);
+        var leader = KeyTopics.FindLeader(
+            broker, context, Operation.Read, request.TopicId, request.PartitionIndex, out var failure);
         if (leader is null)
         {
             return new ReadKeyResponse { ErrorCode = failure.Error, ErrorMessage = failure.Message };
@@ -52,7 +53,8 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             var length = record.Value.Length + record.RawHeaders.Length;
             if (freeBuffer.Length < length)
             {
-                freeBuffer = GC.AllocateUninitializedArray<byte>(Math.Max(length, (int)Math.Min(copiedBytes, MaxSharedBytes)));
+                freeBuffer = GC.AllocateUninitializedArray<byte>(
+                    Math.Max(length, (int)Math.Min(copiedBytes, MaxSharedBytes)));
             }
 
             var copy = freeBuffer[..length];

@@ -5,7 +5,10 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Metering;
 
-/// <summary>The parts of a request's time, as Kafka has them. All but <see cref="Throttle"/> follow each other, and add up to the total.</summary>
+/// <summary>
+/// The parts of a request's time, as Kafka has them. All but <see cref="Throttle"/> follow each other, and add up to
+/// the total.
+/// </summary>
 public enum RequestPart
 {
     Total,
@@ -32,7 +35,8 @@ public sealed class RequestTimes(TimeProvider time)
     public sealed class Kind(ApiKey key, bool isOfFollowers, TimeProvider time) : IRequestMeter
     {
         private readonly long[] _countByVersion = new long[VersionCount];
-        private readonly Durations[] _durationsByPart = [.. Enum.GetValues<RequestPart>().Select(_ => new Durations(time))];
+        private readonly Durations[] _durationsByPart =
+            [.. Enum.GetValues<RequestPart>().Select(_ => new Durations(time))];
 
         public ApiKey Key => key;
 
@@ -94,7 +98,8 @@ public sealed class RequestTimes(TimeProvider time)
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private static async ValueTask<IResponseMessage?> MeasureAsync(RequestContext context, ValueTask<IResponseMessage?> response)
+    private static async ValueTask<IResponseMessage?> MeasureAsync(
+        RequestContext context, ValueTask<IResponseMessage?> response)
     {
         try
         {

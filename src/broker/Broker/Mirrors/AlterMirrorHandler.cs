@@ -9,7 +9,9 @@ using Milena.Wire;
 
 namespace Milena.Broker.Mirrors;
 
-/// <summary>Starts, changes, switches and stops a mirror, through the controller. New settings are tried at the source first.</summary>
+/// <summary>
+/// Starts, changes, switches and stops a mirror, through the controller. New settings are tried at the source first.
+/// </summary>
 public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler<AlterMirrorRequest>(
     ApiKey.AlterMirror, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
 {
@@ -18,11 +20,13 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
     /// <summary>The settings that can be changed while the source is unreachable.</summary>
     private static readonly string[] LocalSettings =
     [
-        "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url", "sql.service.id", "max.bytes.per.second",
+        "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url",
+        "sql.service.id", "max.bytes.per.second",
         "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers",
     ];
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterMirrorRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AlterMirrorRequest request)
     {
         var action = (MirrorAction)request.Action;
         if (action is < MirrorAction.Start or > MirrorAction.Return)
@@ -35,7 +39,8 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
             return await ForwardToControllerAsync(request);
         }
 
-        // The controller finds the mistakes that need no source. Its response also brings this broker's image up to date.
+        // The controller finds the mistakes that need no source. Its response also brings this broker's image up to
+        // date.
         var validateOnly = request.ValidateOnly;
         request.ValidateOnly = true;
         if (await ForwardToControllerAsync(request) is { ErrorCode: not ErrorCode.None } rejected)
@@ -65,7 +70,8 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
     protected override IResponseMessage Reject(AlterMirrorRequest request, short version, ErrorCode error) =>
         CreateErrorResponse(error, RequestAuthorization.Explain(error));
 
-    private static AlterMirrorResponse CreateErrorResponse(ErrorCode error, string? reason) => new() { ErrorCode = error, ErrorMessage = reason };
+    private static AlterMirrorResponse CreateErrorResponse(ErrorCode error, string? reason) =>
+        new() { ErrorCode = error, ErrorMessage = reason };
 
     private static bool NeedsSourceCheck(MirrorAction action, AlterMirrorRequest request) => action switch
     {

@@ -7,7 +7,10 @@ using Milena.Wire;
 
 namespace Milena.Broker.Mirrors;
 
-/// <summary>Tells what this broker knows of mirrors: their metadata without secrets, the partitions that it leads, and its supervisors.</summary>
+/// <summary>
+/// Tells what this broker knows of mirrors: their metadata without secrets, the partitions that it leads, and its
+/// supervisors.
+/// </summary>
 public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHandler<DescribeMirrorsRequest>(
     ApiKey.DescribeMirrors, new(0, 0), [new(Operation.Describe, ResourceType.Cluster)])
 {
@@ -23,7 +26,8 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
     protected override IResponseMessage Reject(DescribeMirrorsRequest request, short version, ErrorCode error) =>
         new DescribeMirrorsResponse { ErrorCode = error };
 
-    private static long ToMillisecondsOrUnknown(TimeSpan? time) => time is { } duration ? Math.Max(0, (long)duration.TotalMilliseconds) : -1;
+    private static long ToMillisecondsOrUnknown(TimeSpan? time) =>
+        time is { } duration ? Math.Max(0, (long)duration.TotalMilliseconds) : -1;
 
     private DescribeMirrorsResponse.DescribedMirror DescribeMirror(MetadataImage image, MirrorImage mirror)
     {
@@ -45,22 +49,26 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
         };
     }
 
-    private DescribeMirrorsResponse.DescribedTopic DescribeTopic(MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror) => new()
-    {
-        Name = topic.Name,
-        TopicId = topic.Id,
-        SourceTopicId = topic.SourceTopicId,
-        PartitionCount = localTopic?.Partitions.Length ?? 0,
-        State = (sbyte)topic.State,
-        Epoch = topic.Epoch,
-        SinceMs = topic.Since.ToUnixTimeMilliseconds(),
-        IsForced = topic.IsForced,
-        IsPaused = topic.IsPaused,
-        Note = topic.Note,
-        SwitchOffsets = [.. topic.SwitchOffsets],
-        Marks = [.. topic.Marks.Select(mark => new DescribeMirrorsResponse.Mark { Name = mark.Key, Value = mark.Value })],
-        Partitions = [.. DescribeLedPartitions(topic, localTopic, mirror)],
-    };
+    private DescribeMirrorsResponse.DescribedTopic DescribeTopic(
+        MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror) => new()
+        {
+            Name = topic.Name,
+            TopicId = topic.Id,
+            SourceTopicId = topic.SourceTopicId,
+            PartitionCount = localTopic?.Partitions.Length ?? 0,
+            State = (sbyte)topic.State,
+            Epoch = topic.Epoch,
+            SinceMs = topic.Since.ToUnixTimeMilliseconds(),
+            IsForced = topic.IsForced,
+            IsPaused = topic.IsPaused,
+            Note = topic.Note,
+            SwitchOffsets = [.. topic.SwitchOffsets],
+            Marks =
+        [
+            .. topic.Marks.Select(mark => new DescribeMirrorsResponse.Mark { Name = mark.Key, Value = mark.Value }),
+        ],
+            Partitions = [.. DescribeLedPartitions(topic, localTopic, mirror)],
+        };
 
     private IEnumerable<DescribeMirrorsResponse.DescribedPartition> DescribeLedPartitions(
         MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror)

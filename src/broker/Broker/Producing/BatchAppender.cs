@@ -14,9 +14,12 @@ using Milena.Storage;
 namespace Milena.Broker.Producing;
 
 /// <summary>The records that a produce request has for one partition.</summary>
-internal readonly record struct ProducedBatch(RequestContext Context, ProduceRequest Request, Guid TopicId, ProduceRequest.PartitionProduceData Data)
+internal readonly record struct ProducedBatch(
+    RequestContext Context, ProduceRequest Request, Guid TopicId, ProduceRequest.PartitionProduceData Data)
 {
-    /// <summary>True for a batch of <see cref="RestoreRecordsHandler"/>. Its keys were checked when they were first written.</summary>
+    /// <summary>
+    /// True for a batch of <see cref="RestoreRecordsHandler"/>. Its keys were checked when they were first written.
+    /// </summary>
     public bool KeepsOffsets { get; init; }
 }
 
@@ -39,10 +42,11 @@ internal struct PartitionAppend(ProduceResponse.PartitionProduceResponse respons
 
 /// <summary>Checks a batch against the rules of its partition, and sends it to the leader's replica.</summary>
 /// <remarks>
-/// Most batches are sent at once. A batch is queued while this broker is about to lead, while its transaction is verified, or while schemas are
-/// loaded. Later batches queue behind it, so that they keep their order.
+/// Most batches are sent at once. A batch is queued while this broker is about to lead, while its transaction is
+/// verified, or while schemas are loaded. Later batches queue behind it, so that they keep their order.
 /// </remarks>
-internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schemas, TransactionVerification? transactions)
+internal sealed class BatchAppender(
+    BrokerContext broker, IRecordSchemas? schemas, TransactionVerification? transactions)
 {
     /// <summary>Clients that may send zstd say so by their version (KIP-110).</summary>
     private const short ZstdVersion = 7;
@@ -51,7 +55,10 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
     private readonly SchemaRequirements _requirements = new(broker);
     private readonly ScheduleTopics _schedules = new();
 
-    /// <summary>How an attempt to append ends: done (sent or rejected), or with the batch unchanged, because it needs something first.</summary>
+    /// <summary>
+    /// How an attempt to append ends: done (sent or rejected), or with the batch unchanged, because it needs something
+    /// first.
+    /// </summary>
     private enum Attempt { Done, NeedsTurn, NeedsVerification, NeedsSchemas }
 
     public void Append(in ProducedBatch batch, ref PartitionAppend append)
@@ -98,7 +105,8 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         return hasHeader && header.IsTransactional ? header.ProducerId : -1;
     }
 
-    private async Task<PartitionAppend> EnqueueBatchAsync(WaitingBatches.Key queueKey, ProducedBatch batch, PartitionAppend append)
+    private async Task<PartitionAppend> EnqueueBatchAsync(
+        WaitingBatches.Key queueKey, ProducedBatch batch, PartitionAppend append)
     {
         using var bytes = batch.Context.HoldBytes();
         return await _waiting.RunAsync(queueKey, () => AppendQueuedAsync(batch, append));
@@ -113,7 +121,8 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             RecordBatchHeader.TryRead(batch.Data.Records.Memory.Span, out var header);
             var producer = new TransactionalProducer(header.ProducerId, header.ProducerEpoch);
             var (error, message) =
-                await transactions!.VerifyAsync(batch.Request.TransactionalId!, append.Leader!, producer, batch.Context.ApiVersion, closed);
+                await transactions!.VerifyAsync(
+                    batch.Request.TransactionalId!, append.Leader!, producer, batch.Context.ApiVersion, closed);
             if (error != ErrorCode.None)
             {
                 RejectBatch(append, error, message);
@@ -129,7 +138,10 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             if (failure is not null)
             {
                 // Producers retry after NOT_ENOUGH_REPLICAS, and it guarantees that nothing was appended.
-                RejectBatch(append, ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {failure}");
+                RejectBatch(
+                    append,
+                    ErrorCode.NotEnoughReplicas,
+                    $"The schemas of the records cannot be checked now: {failure}");
                 return append;
             }
 
@@ -139,14 +151,16 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         // Checked last, because the transaction may end during either wait.
         if (attempt == Attempt.NeedsVerification)
         {
-            RejectBatch(append, ErrorCode.InvalidTxnState, "The transaction has ended while its records were on the way.");
+            RejectBatch(
+                append, ErrorCode.InvalidTxnState, "The transaction has ended while its records were on the way.");
         }
 
         return append;
     }
 
     /// <summary>Looks the leader up again, because it may change during every wait.</summary>
-    private Attempt TryAppendToCurrentLeader(in ProducedBatch batch, ref PartitionAppend append, bool hasAllSchemas = false)
+    private Attempt TryAppendToCurrentLeader(
+        in ProducedBatch batch, ref PartitionAppend append, bool hasAllSchemas = false)
     {
         var error = broker.FindLeader(batch.TopicId, batch.Data.Index, currentLeaderEpoch: -1, out var leader);
         if (error != ErrorCode.None)
@@ -158,7 +172,8 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
     }
 
     /// <param name="hasAllSchemas">True if all schemas that were registered before the request are loaded.</param>
-    private Attempt TryAppend(in ProducedBatch batch, Replica leader, ref PartitionAppend append, bool hasAllSchemas = false)
+    private Attempt TryAppend(
+        in ProducedBatch batch, Replica leader, ref PartitionAppend append, bool hasAllSchemas = false)
     {
         var (context, request, _, data) = batch;
         // The frame is this request's own, so its bytes may be stamped in place.
@@ -178,7 +193,8 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         var transactionEntry = Log.AnyTransaction;
         if (hasHeader && header.IsTransactional && transactions is not null)
         {
-            if (request.TransactionalId is not { } id || context.Check(Operation.Write, Resource.TransactionalId(id)) != ErrorCode.None)
+            if (request.TransactionalId is not { } id
+                || context.Check(Operation.Write, Resource.TransactionalId(id)) != ErrorCode.None)
             {
                 return RejectBatch(append, ErrorCode.TransactionalIdAuthorizationFailed);
             }
@@ -194,13 +210,17 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         var isZstd = hasHeader && header.Codec == CompressionCodec.Zstd;
         if (isZstd && context.ApiVersion < ZstdVersion && !batch.KeepsOffsets)
         {
-            return RejectBatch(append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
+            return RejectBatch(
+                append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
         }
 
         var settings = leader.Log.Settings;
         if (settings.KeyConditionalOnly && !batch.KeepsOffsets)
         {
-            return RejectBatch(append, ErrorCode.PolicyViolation, $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
+            return RejectBatch(
+                append,
+                ErrorCode.PolicyViolation,
+                $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
         }
 
         var rules = CreateBatchRules(leader, settings, header, batch.KeepsOffsets, out var schemaCheck);
@@ -218,7 +238,8 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         var completion = new AppendCompletion(validation.Replacement ?? context.HoldBytes());
         append.Outcome = completion.Task;
         var storedBytes = validation.Replacement?.Memory ?? bytes;
-        var command = new ReplicaActor.Append(storedBytes, request.Acks, completion, request.TimeoutMs, Entry: transactionEntry)
+        var command = new ReplicaActor.Append(
+            storedBytes, request.Acks, completion, request.TimeoutMs, Entry: transactionEntry)
         {
             AtOffset = batch.KeepsOffsets ? header.BaseOffset : null,
         };
@@ -226,12 +247,19 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         return Attempt.Done;
     }
 
-    /// <summary>Combines the log's rules with the topic's record checks: schedules, key placement and schemas.</summary>
+    /// <summary>
+    /// Combines the log's rules with the topic's record checks: schedules, key placement and schemas.
+    /// </summary>
     /// <param name="schemaCheck">Null if the topic requires no schemas.</param>
     private BatchRules CreateBatchRules(
-        Replica leader, LogSettings settings, in RecordBatchHeader header, bool keepsOffsets, out SchemaCheck? schemaCheck)
+        Replica leader,
+        LogSettings settings,
+        in RecordBatchHeader header,
+        bool keepsOffsets,
+        out SchemaCheck? schemaCheck)
     {
-        var rules = settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { KeepsOffsets = keepsOffsets };
+        var rules =
+            settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { KeepsOffsets = keepsOffsets };
         var scheduleTarget = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
         var requirement = _requirements.Of(scheduleTarget ?? leader.TopicPartition.Topic);
         schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
@@ -253,7 +281,8 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
     {
         foreach (var record in validation.RecordErrors ?? [])
         {
-            append.Response.RecordErrors.Add(new() { BatchIndex = record.BatchIndex, BatchIndexErrorMessage = record.Message });
+            append.Response.RecordErrors.Add(
+                new() { BatchIndex = record.BatchIndex, BatchIndexErrorMessage = record.Message });
         }
 
         return RejectBatch(append, validation.Error, validation.Message);

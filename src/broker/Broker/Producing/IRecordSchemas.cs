@@ -8,7 +8,8 @@ public interface IRecordSchemas
     /// <param name="data">The key or the value.</param>
     /// <param name="mayPassLater">Whether the result may change after <see cref="RefreshAsync"/>.</param>
     /// <returns>What is wrong with it, in a sentence for the client; null where nothing is.</returns>
-    string? FindProblem(SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater);
+    string? FindProblem(
+        SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater);
 
     /// <summary>Loads every schema that was registered before this call.</summary>
     /// <returns>Null, or why that is not possible now.</returns>

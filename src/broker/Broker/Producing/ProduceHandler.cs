@@ -8,21 +8,28 @@ using Milena.Security;
 namespace Milena.Broker.Producing;
 
 /// <summary>
-/// Appends record batches in four stages: authorize, validate, append, respond. The first three run on the connection's thread, so a batch is with
-/// its replica, or queued for it, before the next request is read.
+/// Appends record batches in four stages: authorize, validate, append, respond. The first three run on the connection's
+/// thread, so a batch is with its replica, or queued for it, before the next request is read.
 /// </summary>
-/// <param name="schemas">Null for a broker without a schema registry: topics that require schemas then reject all records.</param>
+/// <param name="schemas">
+/// Null for a broker without a schema registry: topics that require schemas then reject all records.
+/// </param>
 /// <param name="transactions">Null for a broker that appends transactional batches without verification.</param>
-public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas = null, TransactionVerification? transactions = null)
+public sealed class ProduceHandler(
+    BrokerContext broker, IRecordSchemas? schemas = null, TransactionVerification? transactions = null)
     : ApiHandler<ProduceRequest>(
-        ApiKey.Produce, new(3, 13), [new(Operation.Write, ResourceType.Topic), new(Operation.Write, ResourceType.TransactionalId)])
+        ApiKey.Produce,
+        new(3, 13),
+        [new(Operation.Write, ResourceType.Topic), new(Operation.Write, ResourceType.TransactionalId)])
 {
     private const short LeaderHintVersion = 10;
 
     private readonly BatchAppender _appender = new(broker, schemas, transactions);
 
     /// <summary>A topic of a request, looked up and authorized once for all of its partitions.</summary>
-    /// <param name="Id">Used instead of the name from here on: a waiting batch must not land in a new topic of the same name.</param>
+    /// <param name="Id">
+    /// Used instead of the name from here on: a waiting batch must not land in a new topic of the same name.
+    /// </param>
     private readonly record struct Topic(string Name, Guid Id, ErrorCode AuthorizationError, ErrorCode LookupError);
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ProduceRequest request)
@@ -31,12 +38,17 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         var appends = new List<PartitionAppend>(CountPartitions(request));
         foreach (var topicData in request.TopicData)
         {
-            var topicResponse = new ProduceResponse.TopicProduceResponse { Name = topicData.Name, TopicId = topicData.TopicId };
+            var topicResponse = new ProduceResponse.TopicProduceResponse
+            {
+                Name = topicData.Name,
+                TopicId = topicData.TopicId,
+            };
             var topic = AuthorizeTopic(context, topicData);
             foreach (var partition in topicData.PartitionData)
             {
                 var (error, message) = ValidatePartition(request, topic, partition);
-                var append = new PartitionAppend(new() { Index = partition.Index, BaseOffset = -1, ErrorCode = error, ErrorMessage = message });
+                var append = new PartitionAppend(
+                    new() { Index = partition.Index, BaseOffset = -1, ErrorCode = error, ErrorMessage = message });
                 if (error == ErrorCode.None)
                 {
                     _appender.Append(new ProducedBatch(context, request, topic.Id, partition), ref append);
@@ -49,7 +61,8 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
             response.Responses.Add(topicResponse);
         }
 
-        // Release the request's buffer. The replicas hold the bytes that they still need, until these are in their logs.
+        // Release the request's buffer. The replicas hold the bytes that they still need, until these are in their
+        // logs.
         context.ReleaseBytes();
         return CompleteResponseAsync(context, request, response, appends);
     }
@@ -73,8 +86,11 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         return new Topic(name, id, authorizationError, lookupError);
     }
 
-    /// <summary>The checks that need no leader. Their order decides which error a client sees if several apply.</summary>
-    private static (ErrorCode Error, string? Message) ValidatePartition(ProduceRequest request, in Topic topic, ProduceRequest.PartitionProduceData partition)
+    /// <summary>
+    /// The checks that need no leader. Their order decides which error a client sees if several apply.
+    /// </summary>
+    private static (ErrorCode Error, string? Message) ValidatePartition(
+        ProduceRequest request, in Topic topic, ProduceRequest.PartitionProduceData partition)
     {
         if (topic.AuthorizationError != ErrorCode.None)
         {
@@ -113,7 +129,11 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         {
             var append = started.Queued is { } queued ? await queued : started;
             // A batch that never reached its replica must not be acknowledged.
-            if (Invariant.Enabled) Invariant.Check(append.Outcome is not null || append.Response.ErrorCode != ErrorCode.None);
+            if (Invariant.Enabled)
+            {
+                Invariant.Check(append.Outcome is not null || append.Response.ErrorCode != ErrorCode.None);
+            }
+
             if (append.Outcome is { } pending)
             {
                 var outcome = await pending;
@@ -133,12 +153,14 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
                 append.Response.LogStartOffset = leader.Log.LogStartOffset;
             }
 
-            broker.Replicas.Traffic.Produced(append.Leader?.TopicPartition.Topic, error == ErrorCode.None, append.RecordCount, append.Bytes);
+            broker.Replicas.Traffic.Produced(
+                append.Leader?.TopicPartition.Topic, error == ErrorCode.None, append.RecordCount, append.Bytes);
         }
 
         if (request.Acks == 0)
         {
-            // With acks=0 there is no response, so an error is reported by closing the connection. The client then refreshes its metadata.
+            // With acks=0 there is no response, so an error is reported by closing the connection. The client then
+            // refreshes its metadata.
             if (firstError != ErrorCode.None)
             {
                 throw new CloseConnectionException($"produce with acks=0 was refused with {firstError}");
@@ -149,7 +171,8 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
 
         if (broker.Replicas.Contact.IsLost && hasLeaderElsewhere)
         {
-            // Close the connection: this broker's leader information is stale, and librdkafka keeps asking the broker that it used last.
+            // Close the connection: this broker's leader information is stale, and librdkafka keeps asking the broker
+            // that it used last.
             context.CloseReason = "a producer is to look for another leader: this broker hears nothing of the metadata quorum";
         }
         else if (hasLeaderElsewhere && context.ApiVersion >= LeaderHintVersion)
@@ -167,7 +190,11 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         response.LogStartOffset = outcome.LogStartOffset;
         response.LogAppendTimeMs = outcome.LogAppendTimeMs;
         response.ErrorMessage = outcome.Message;
-        if (outcome is { MayBeWritten: true, Error: not (ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicasAfterAppend) })
+        if (outcome is
+            {
+                MayBeWritten: true, Error: not (ErrorCode.RequestTimedOut
+            or ErrorCode.NotEnoughReplicasAfterAppend)
+            })
         {
             // Clients take the other codes for "not written": librdkafka sends the batch again even with retries=0.
             response.ErrorCode = ErrorCode.NotEnoughReplicasAfterAppend;
@@ -175,17 +202,26 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         }
     }
 
-    /// <summary>As in Kafka, an error has the log start offset if the batch was rejected for its content, but not if it is malformed.</summary>
+    /// <summary>
+    /// As in Kafka, an error has the log start offset if the batch was rejected for its content, but not if it is
+    /// malformed.
+    /// </summary>
     private static bool CarriesLogStartOffset(ErrorCode error) =>
-        error is not (ErrorCode.None or ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower or ErrorCode.MessageTooLarge
-            or ErrorCode.RecordListTooLarge or ErrorCode.CorruptMessage or ErrorCode.KafkaStorageError or ErrorCode.UnsupportedCompressionType);
+        error is not (ErrorCode.None or ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower
+            or ErrorCode.MessageTooLarge
+            or ErrorCode.RecordListTooLarge or ErrorCode.CorruptMessage or ErrorCode.KafkaStorageError
+            or ErrorCode.UnsupportedCompressionType);
 
-    /// <summary>Tells a client that came to the wrong broker which one leads, so that it need not ask for metadata first (KIP-951).</summary>
+    /// <summary>
+    /// Tells a client that came to the wrong broker which one leads, so that it need not ask for metadata first
+    /// (KIP-951).
+    /// </summary>
     private void AddLeaderHints(RequestContext context, ProduceResponse response)
     {
         foreach (var topic in response.Responses)
         {
-            foreach (var partition in topic.PartitionResponses.Where(partition => partition.ErrorCode == ErrorCode.NotLeaderOrFollower))
+            foreach (var partition in topic.PartitionResponses.Where(
+                partition => partition.ErrorCode == ErrorCode.NotLeaderOrFollower))
             {
                 var name = topic.Name;
                 if (broker.ResolveTopic(ref name, topic.TopicId) == ErrorCode.None)
@@ -197,7 +233,10 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
     }
 
     private void AddLeaderHint(
-        RequestContext context, ProduceResponse response, string topic, ProduceResponse.PartitionProduceResponse partition)
+        RequestContext context,
+        ProduceResponse response,
+        string topic,
+        ProduceResponse.PartitionProduceResponse partition)
     {
         if (broker.Image.FindTopic(topic)?.Find(partition.Index) is not { } registration
             || broker.EndPointOf(registration.Leader, context.Connection.ListenerName) is not { } endPoint)
@@ -208,7 +247,8 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         partition.CurrentLeader = new() { LeaderId = registration.Leader, LeaderEpoch = registration.LeaderEpoch };
         if (response.NodeEndpoints.TrueForAll(node => node.NodeId != registration.Leader))
         {
-            response.NodeEndpoints.Add(new() { NodeId = registration.Leader, Host = endPoint.Host, Port = endPoint.Port });
+            response.NodeEndpoints.Add(
+                new() { NodeId = registration.Leader, Host = endPoint.Host, Port = endPoint.Port });
         }
     }
 

@@ -8,28 +8,43 @@ using Milena.Security;
 
 namespace Milena.Broker.Producing;
 
-/// <summary>Appends a batch at the offsets that it had in another log, so that keys keep their versions. The API is Milena's own.</summary>
+/// <summary>
+/// Appends a batch at the offsets that it had in another log, so that keys keep their versions. The API is Milena's
+/// own.
+/// </summary>
 /// <remarks>
-/// The batch must begin at the log end offset, and is then stored and replicated like a produced one: its producer id makes a retry harmless.
-/// A restore bypasses the restriction to conditional appends, and can move the log start offset. So the client needs
-/// AlterConfigs besides Write: with that permission it could lift the restriction and have records deleted anyway.
+/// The batch must begin at the log end offset, and is then stored and replicated like a produced one: its producer id
+/// makes a retry harmless. A restore bypasses the restriction to conditional appends, and can move the log start
+/// offset. So the client needs AlterConfigs besides Write: with that permission it could lift the restriction and have
+/// records deleted anyway.
 /// </remarks>
 /// <param name="schemas">Null for a broker without a schema registry.</param>
-public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? schemas = null) : ApiHandler<RestoreRecordsRequest>(
-    ApiKey.RestoreRecords, new(0, 0), [new(Operation.AlterConfigs, ResourceType.Topic), new(Operation.Write, ResourceType.Topic)])
+public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? schemas = null)
+    : ApiHandler<RestoreRecordsRequest>(
+        ApiKey.RestoreRecords,
+        new(0, 0),
+        [new(Operation.AlterConfigs, ResourceType.Topic), new(Operation.Write, ResourceType.Topic)])
 {
     private readonly BatchAppender _appender = new(broker, schemas, transactions: null);
     private readonly DeleteRecordsHandler _deletions = new(broker);
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RestoreRecordsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, RestoreRecordsRequest request)
     {
         var (error, message) = await RestorePartitionAsync(context, request);
         return new RestoreRecordsResponse { ErrorCode = error, ErrorMessage = message };
     }
 
-    private async Task<(ErrorCode Error, string? Message)> RestorePartitionAsync(RequestContext context, RestoreRecordsRequest request)
+    private async Task<(ErrorCode Error, string? Message)> RestorePartitionAsync(
+        RequestContext context, RestoreRecordsRequest request)
     {
-        if (KeyTopics.FindLeader(broker, context, Operation.AlterConfigs, request.TopicId, request.PartitionIndex, out var failure) is not { } leader)
+        if (KeyTopics.FindLeader(
+            broker,
+            context,
+            Operation.AlterConfigs,
+            request.TopicId,
+            request.PartitionIndex,
+            out var failure) is not { } leader)
         {
             return (failure.Error, failure.Message);
         }
@@ -53,7 +68,8 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
 
         if (request.LogStartOffset > 0)
         {
-            error = await _deletions.MoveStartAsync(leader, request.LogStartOffset, request.TimeoutMs, context.Connection.Closed);
+            error = await _deletions.MoveStartAsync(
+                leader, request.LogStartOffset, request.TimeoutMs, context.Connection.Closed);
         }
 
         if (error != ErrorCode.None || request.Records.IsEmpty)
@@ -64,9 +80,11 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         return await AppendBatchAsync(context, request, leader);
     }
 
-    private async Task<(ErrorCode Error, string? Message)> AppendBatchAsync(RequestContext context, RestoreRecordsRequest request, Replica leader)
+    private async Task<(ErrorCode Error, string? Message)> AppendBatchAsync(
+        RequestContext context, RestoreRecordsRequest request, Replica leader)
     {
-        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it retries.
+        // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it
+        // retries.
         var records = request.Records.Memory.ToArray();
         if (RecordBatchHeader.TryRead(records, out var header) != ErrorCode.None)
         {
@@ -74,9 +92,14 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
         }
 
         var produce = new ProduceRequest { Acks = -1, TimeoutMs = request.TimeoutMs };
-        var data = new ProduceRequest.PartitionProduceData { Index = request.PartitionIndex, Records = new Records(records) };
+        var data = new ProduceRequest.PartitionProduceData
+        {
+            Index = request.PartitionIndex,
+            Records = new Records(records),
+        };
         var append = new PartitionAppend(new());
-        _appender.Append(new ProducedBatch(context, produce, request.TopicId, data) { KeepsOffsets = true }, ref append);
+        _appender.Append(
+            new ProducedBatch(context, produce, request.TopicId, data) { KeepsOffsets = true }, ref append);
         if (append.Queued is { } queued)
         {
             append = await queued;
@@ -92,10 +115,12 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
             outcome = AppendOutcome.Failed(append.Response.ErrorCode, append.Response.ErrorMessage);
         }
 
-        broker.Replicas.Traffic.Produced(leader.TopicPartition.Topic, outcome.Error == ErrorCode.None, append.RecordCount, append.Bytes);
+        broker.Replicas.Traffic.Produced(
+            leader.TopicPartition.Topic, outcome.Error == ErrorCode.None, append.RecordCount, append.Bytes);
         if (outcome.Error == ErrorCode.None && outcome.BaseOffset != header.BaseOffset)
         {
-            return (ErrorCode.OffsetOutOfRange, $"The batch has the producer id and sequence of the one at offset {outcome.BaseOffset}.");
+            return (ErrorCode.OffsetOutOfRange,
+                $"The batch has the producer id and sequence of the one at offset {outcome.BaseOffset}.");
         }
 
         return (outcome.Error, outcome.Message);

@@ -8,7 +8,10 @@ using Milena.Settings;
 
 namespace Milena.Broker.Producing;
 
-/// <summary>Checks the records of one batch for a schedule topic, so that the producer learns at once what could not be delivered later.</summary>
+/// <summary>
+/// Checks the records of one batch for a schedule topic, so that the producer learns at once what could not be
+/// delivered later.
+/// </summary>
 /// <remarks>The node's authorizer has already required the permission to write to the target.</remarks>
 internal sealed class ScheduleCheck : IRecordCheck
 {
@@ -35,7 +38,12 @@ internal sealed class ScheduleCheck : IRecordCheck
     private readonly long? _baseTimestampMs;
 
     public ScheduleCheck(
-        BrokerContext broker, TopicPartition partition, string target, SchemaCheck? targetSchemas, in RecordBatchHeader header, in BatchRules rules)
+        BrokerContext broker,
+        TopicPartition partition,
+        string target,
+        SchemaCheck? targetSchemas,
+        in RecordBatchHeader header,
+        in BatchRules rules)
     {
         var image = broker.Image;
         _partition = partition.Partition;
@@ -44,8 +52,10 @@ internal sealed class ScheduleCheck : IRecordCheck
         _isPaused = ScheduleTopics.IsPaused(image, partition.Topic);
         _target = target;
         _targetProblem = ScheduleTopics.FindTargetProblem(image, target);
-        _targetMaxBytes = int.Parse(broker.Configs.TopicValue(image, target, "max.message.bytes")!, CultureInfo.InvariantCulture);
-        _targetNeedsKeys = broker.Configs.TopicValue(image, target, "cleanup.policy")!.Contains("compact", StringComparison.Ordinal);
+        _targetMaxBytes = int.Parse(
+            broker.Configs.TopicValue(image, target, "max.message.bytes")!, CultureInfo.InvariantCulture);
+        _targetNeedsKeys = broker.Configs.TopicValue(image, target, "cleanup.policy")!.Contains(
+            "compact", StringComparison.Ordinal);
         _targetIndexesKeys = KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(target)));
         _targetSchemas = targetSchemas;
         _nowMs = rules.NowMs;
@@ -72,7 +82,8 @@ internal sealed class ScheduleCheck : IRecordCheck
             else if (name.SequenceEqual(AtHeader) || name.SequenceEqual(AfterHeader))
             {
                 timeHeaderCount++;
-                if (ParseDueTime(name.SequenceEqual(AtHeader), value, record.TimestampDelta, out dueMs) is { } timeProblem)
+                if (ParseDueTime(name.SequenceEqual(AtHeader), value, record.TimestampDelta, out dueMs)
+                    is { } timeProblem)
                 {
                     return timeProblem;
                 }
@@ -105,7 +116,8 @@ internal sealed class ScheduleCheck : IRecordCheck
             return $"The tombstone of this schedule takes {tombstoneBytes} bytes, more than max.message.bytes ({_maxBytes}) of the schedule topic.";
         }
 
-        // A restore writes old schedules into a paused topic, and the target may have changed since. It checks each delivery itself.
+        // A restore writes old schedules into a paused topic, and the target may have changed since. It checks each
+        // delivery itself.
         return _isPaused ? FindSizeProblem(record) : FindDeliveryProblem(delivered);
     }
 
@@ -181,7 +193,8 @@ internal sealed class ScheduleCheck : IRecordCheck
             return tooLong;
         }
 
-        var bytes = (long)RecordBatchHeader.Size + RecordOverheadBytes + delivered.Key.Length + delivered.Value.Length + delivered.RawHeaders.Length;
+        var bytes = (long)RecordBatchHeader.Size + RecordOverheadBytes + delivered.Key.Length + delivered.Value.Length
+            + delivered.RawHeaders.Length;
         if (bytes > _targetMaxBytes)
         {
             return $"Uncompressed, the record takes {bytes} bytes, more than max.message.bytes ({_targetMaxBytes}) of the target topic {_target}.";

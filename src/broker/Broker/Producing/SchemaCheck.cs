@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Broker.Producing;
 
-/// <summary>Checks the records of one batch against their topic's schema requirements. Null keys and values pass, as in Confluent Server.</summary>
+/// <summary>
+/// Checks the records of one batch against their topic's schema requirements. Null keys and values pass, as in
+/// Confluent Server.
+/// </summary>
 /// <param name="schemas">Null where there is no schema registry.</param>
 internal sealed class SchemaCheck(TopicRequirement requirements, IRecordSchemas? schemas) : IRecordCheck
 {
@@ -28,7 +31,8 @@ internal sealed class SchemaCheck(TopicRequirement requirements, IRecordSchemas?
         return null;
     }
 
-    private string? FindProblem(SchemaRequirement requirement, in RecordView record, ReadOnlySpan<byte> headerName, ReadOnlySpan<byte> data)
+    private string? FindProblem(
+        SchemaRequirement requirement, in RecordView record, ReadOnlySpan<byte> headerName, ReadOnlySpan<byte> data)
     {
         if (schemas is null)
         {

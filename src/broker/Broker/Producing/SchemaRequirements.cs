@@ -9,10 +9,12 @@ namespace Milena.Broker.Producing;
 internal sealed class SchemaRequirements(BrokerContext broker)
 {
     private volatile Snapshot _snapshot = new(
-        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>>.Empty, FrozenDictionary<string, TopicRequirement>.Empty);
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>>.Empty,
+        FrozenDictionary<string, TopicRequirement>.Empty);
 
     private sealed record Snapshot(
-        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs, FrozenDictionary<string, TopicRequirement> ByTopic);
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs,
+        FrozenDictionary<string, TopicRequirement> ByTopic);
 
     /// <returns>Null for a topic that takes any record.</returns>
     public TopicRequirement? Of(string topic)
@@ -21,7 +23,8 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         var configs = broker.Image.Configs;
         if (!ReferenceEquals(snapshot.Configs, configs))
         {
-            // Images share the same settings object until a setting changes. A race is harmless: both threads compute the same snapshot.
+            // Images share the same settings object until a setting changes. A race is harmless: both threads compute
+            // the same snapshot.
             snapshot = new Snapshot(configs, ReadRequirements(configs));
             _snapshot = snapshot;
         }
@@ -37,9 +40,17 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         {
             var topic = resource.Name;
             var keys = ParseRequirement(
-                topic, settings, ofKeys: true, "confluent.key.schema.validation", "confluent.key.subject.name.strategy");
+                topic,
+                settings,
+                ofKeys: true,
+                "confluent.key.schema.validation",
+                "confluent.key.subject.name.strategy");
             var values = ParseRequirement(
-                topic, settings, ofKeys: false, "confluent.value.schema.validation", "confluent.value.subject.name.strategy");
+                topic,
+                settings,
+                ofKeys: false,
+                "confluent.value.schema.validation",
+                "confluent.value.subject.name.strategy");
             if (keys is not null || values is not null)
             {
                 requirements[topic] = new TopicRequirement(keys, values);
@@ -50,7 +61,11 @@ internal sealed class SchemaRequirements(BrokerContext broker)
     }
 
     private static SchemaRequirement? ParseRequirement(
-        string topic, ImmutableSortedDictionary<string, string> settings, bool ofKeys, string validationSetting, string strategySetting)
+        string topic,
+        ImmutableSortedDictionary<string, string> settings,
+        bool ofKeys,
+        string validationSetting,
+        string strategySetting)
     {
         string GetSetting(string name) => settings.GetValueOrDefault(name) ?? SettingTable.Topic.Find(name)!.Default!;
         if (!bool.Parse(GetSetting(validationSetting)))

@@ -3,15 +3,19 @@ using Milena.Model;
 namespace Milena.Broker.Producing;
 
 /// <summary>
-/// Holds batches of a partition, in the order in which they came, while this broker is about to lead it, or reads the schemas that they name.
+/// Holds batches of a partition, in the order in which they came, while this broker is about to lead it, or reads the
+/// schemas that they name.
 /// </summary>
 /// <remarks>
-/// Brokers name a leader as soon as the metadata does, but its replica needs a moment to take over. A producer that is refused in that moment waits
-/// for up to a second before it retries, and may resend its in-flight batches out of order.
+/// Brokers name a leader as soon as the metadata does, but its replica needs a moment to take over. A producer that is
+/// refused in that moment waits for up to a second before it retries, and may resend its in-flight batches out of
+/// order.
 /// </remarks>
 public sealed class WaitingBatches(BrokerContext broker)
 {
-    /// <summary>Short, because the responses for other partitions wait as well: a connection's responses keep their order.</summary>
+    /// <summary>
+    /// Short, because the responses for other partitions wait as well: a connection's responses keep their order.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -20,7 +24,9 @@ public sealed class WaitingBatches(BrokerContext broker)
     // Read without the lock, for every batch: most of the time there is no queue.
     private volatile bool _hasQueues;
 
-    /// <summary>The key of a queue: a partition, or one producer in a partition if only its transaction must be verified.</summary>
+    /// <summary>
+    /// The key of a queue: a partition, or one producer in a partition if only its transaction must be verified.
+    /// </summary>
     /// <param name="ProducerId">-1 for all producers.</param>
     public readonly record struct Key(Guid TopicId, int Partition, long ProducerId = -1);
 
@@ -52,7 +58,8 @@ public sealed class WaitingBatches(BrokerContext broker)
     }
 
     /// <summary>
-    /// Runs an action once this broker leads the partition, or the wait for that is over, and when all earlier actions of the partition have ended.
+    /// Runs an action once this broker leads the partition, or the wait for that is over, and when all earlier actions
+    /// of the partition have ended.
     /// </summary>
     public Task<T> RunAsync<T>(Key partition, Func<ValueTask<T>> action)
     {
@@ -60,7 +67,9 @@ public sealed class WaitingBatches(BrokerContext broker)
         {
             if (!_queues.TryGetValue(partition, out var queue))
             {
-                queue = new Queue(broker.Replicas.Directory.WhenLeadingAsync([(partition.TopicId, partition.Partition)], MaxWait, broker.Time));
+                queue = new Queue(
+                    broker.Replicas.Directory.WhenLeadingAsync(
+                        [(partition.TopicId, partition.Partition)], MaxWait, broker.Time));
                 _queues.Add(partition, queue);
                 _hasQueues = true;
             }
@@ -74,7 +83,8 @@ public sealed class WaitingBatches(BrokerContext broker)
 
     private async Task<T> RunInTurnAsync<T>(Key partition, Queue queue, Task previous, Func<ValueTask<T>> action)
     {
-        // Always yield: the caller holds the lock, so the action must not run yet. The failure of an earlier action goes to that action's caller.
+        // Always yield: the caller holds the lock, so the action must not run yet. The failure of an earlier action
+        // goes to that action's caller.
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         try
         {

@@ -2,13 +2,20 @@ namespace Milena.Broker.Sharing;
 
 /// <summary>Gives free records to one consumer, until it has enough.</summary>
 /// <remarks>
-/// A record that crashes its consumers also fails the records that were delivered with it. So records that return repeatedly are delivered in smaller
-/// numbers, and one by one for their last delivery. In the end only the bad record is given up.
+/// A record that crashes its consumers also fails the records that were delivered with it. So records that return
+/// repeatedly are delivered in smaller numbers, and one by one for their last delivery. In the end only the bad record
+/// is given up.
 /// </remarks>
 /// <param name="order">Says which records have to wait for others; null where none has to.</param>
 /// <param name="giveUp">What becomes of a record that was delivered too often.</param>
 internal sealed class Acquisition(
-    string member, int maxRecords, bool isStrict, long nowMs, ShareLimits limits, KeyOrder? order, Func<InFlight, bool, InFlight> giveUp)
+    string member,
+    int maxRecords,
+    bool isStrict,
+    long nowMs,
+    ShareLimits limits,
+    KeyOrder? order,
+    Func<InFlight, bool, InFlight> giveUp)
 {
     private readonly int _suspectDeliveryCount = Math.Max(2, (limits.MaxDeliveries + 1) / 2);
     private bool _hasSuspectRecords;
@@ -19,7 +26,10 @@ internal sealed class Acquisition(
 
     public bool IsFull => _hasSuspectRecords || Count >= maxRecords;
 
-    /// <summary>There were records that had been delivered too often: the limit was lowered, or the dead-letter topic has not taken them.</summary>
+    /// <summary>
+    /// There were records that had been delivered too often: the limit was lowered, or the dead-letter topic has not
+    /// taken them.
+    /// </summary>
     public bool HasGivenUp { get; private set; }
 
     /// <summary>Acquires as much of the range as possible.</summary>
@@ -114,7 +124,9 @@ internal sealed class Acquisition(
 
     private void AddOrMergeRange(in AcquiredRange range)
     {
-        if (Taken is [.., var previous] && previous.Last + 1 == range.First && previous.DeliveryCount == range.DeliveryCount)
+        if (Taken is [.., var previous]
+            && previous.Last + 1 == range.First
+            && previous.DeliveryCount == range.DeliveryCount)
         {
             Taken[^1] = previous with { Last = range.Last };
         }

@@ -11,14 +11,17 @@ namespace Milena.Broker.Sharing;
 /// <param name="aborted">Transactions whose records consumers must not see.</param>
 internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTransaction> aborted)
 {
-    /// <summary>The size of one read: it covers many small batches, or little more than the header of a large one.</summary>
+    /// <summary>
+    /// The size of one read: it covers many small batches, or little more than the header of a large one.
+    /// </summary>
     private const int ChunkBytes = 8 << 10;
 
     /// <summary>Where each batch was, in the slice.</summary>
     private readonly List<(long First, long Last, int Start, int End)> _batchPositions = [];
 
     /// <param name="beforeEach">
-    /// Called with each batch's header and position before the batch is returned; null if the caller need not read the records.
+    /// Called with each batch's header and position before the batch is returned; null if the caller need not read the
+    /// records.
     /// </param>
     public IEnumerable<LogBatch> Batches(Action<RecordBatchHeader, int>? beforeEach = null)
     {
@@ -53,7 +56,8 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
                 }
 
                 var bufferedBytes = Math.Max(0, chunkStart + chunkLength - position);
-                var error = RecordBatchHeader.TryRead(chunk.AsSpan(position - chunkStart, bufferedBytes), out var header);
+                var error = RecordBatchHeader.TryRead(
+                    chunk.AsSpan(position - chunkStart, bufferedBytes), out var header);
 
                 // The last batch may be incomplete.
                 if (error != ErrorCode.None || header.SizeInBytes > slice.Length - position)
@@ -71,7 +75,9 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
         }
     }
 
-    /// <summary>The bytes of the batches that contain a range of offsets. The result takes ownership of the slice.</summary>
+    /// <summary>
+    /// The bytes of the batches that contain a range of offsets. The result takes ownership of the slice.
+    /// </summary>
     public Records RecordsOf(long first, long last)
     {
         var start = _batchPositions.Find(batch => batch.Last >= first).Start;

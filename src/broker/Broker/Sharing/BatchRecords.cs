@@ -25,7 +25,8 @@ internal static class BatchRecords
         {
             if (header.Codec != CompressionCodec.None && header.RecordCount > 0)
             {
-                if (!Compression.TryDecompress(header.Codec, records, Compression.DecompressedBound(records.Length), out decompressed, out _))
+                if (!Compression.TryDecompress(
+                    header.Codec, records, Compression.DecompressedBound(records.Length), out decompressed, out _))
                 {
                     return false;
                 }

@@ -13,13 +13,15 @@ using Milena.Storage;
 namespace Milena.Broker.Sharing;
 
 /// <summary>Records that a share group has given up.</summary>
-/// <param name="IsRejected">True if a consumer rejected the records; false if they reached the group's delivery limit.</param>
+/// <param name="IsRejected">
+/// True if a consumer rejected the records; false if they reached the group's delivery limit.
+/// </param>
 public readonly record struct DeadLetter(long First, long Last, short Deliveries, bool IsRejected);
 
 /// <summary>Writes what share groups give up to their dead-letter topics (KIP-1191).</summary>
 /// <remarks>
-/// The topic must allow it, or a group could write to any topic of the cluster. Records that cannot be written stay with the group, and a warning
-/// gives the reason.
+/// The topic must allow it, or a group could write to any topic of the cluster. Records that cannot be written stay
+/// with the group, and a warning gives the reason.
 /// </remarks>
 public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests others)
 {
@@ -33,7 +35,9 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private const string HeaderPrefix = "__dlq.errors.";
     private const short AllInSync = -1;
 
-    /// <summary>The most bytes that are read or sent at once. For a single larger record, the topic's limit decides.</summary>
+    /// <summary>
+    /// The most bytes that are read or sent at once. For a single larger record, the topic's limit decides.
+    /// </summary>
     private const int BatchBytes = 512 << 10;
 
     /// <summary>An upper bound for the overhead of one record and its batch, beyond key, value and headers.</summary>
@@ -43,7 +47,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How long a write is retried: enough for a change of the topic's leader. The group's acknowledgements in the partition wait meanwhile.
+    /// How long a write is retried: enough for a change of the topic's leader. The group's acknowledgements in the
+    /// partition wait meanwhile.
     /// </summary>
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -54,15 +59,18 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     private readonly ConcurrentDictionary<string, long> _lastWarningByGroup = new();
 
     /// <param name="Codec">The compression of the batch that holds the record.</param>
-    private sealed record Letter(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
+    private sealed record Letter(
+        long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
     {
         public int MaxBytes =>
-            (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Sum(header => header.Key.Length + header.Value!.Length) + FramingBytes;
+            (Key?.Length ?? 0) + (Value?.Length ?? 0) + Headers.Sum(header => header.Key.Length + header.Value!.Length)
+            + FramingBytes;
     }
 
     /// <param name="letters">The dead letters, in order of offset.</param>
     /// <returns>
-    /// The offset below which the letters are written, or need not be: the group has no dead-letter topic any more, or the log no such record.
+    /// The offset below which the letters are written, or need not be: the group has no dead-letter topic any more, or
+    /// the log no such record.
     /// </returns>
     internal async Task<long> WriteAsync(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters)
     {
@@ -103,7 +111,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             return endOffset;
         }
 
-        if (!_lastWarningByGroup.TryGetValue(id.Group, out var lastWarning) || broker.Replicas.Time.GetElapsedTime(lastWarning) > WarningInterval)
+        if (!_lastWarningByGroup.TryGetValue(id.Group, out var lastWarning)
+            || broker.Replicas.Time.GetElapsedTime(lastWarning) > WarningInterval)
         {
             _lastWarningByGroup[id.Group] = broker.Replicas.Time.GetTimestamp();
             NotWritten(_logger, id.Group, source.TopicPartition, writtenEndOffset, topicName, problem);
@@ -135,7 +144,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// <summary>No batch is too large for the topic unless its only record is.</summary>
     private IEnumerable<List<Letter>> SplitIntoBatches(string name, IEnumerable<Letter> letters)
     {
-        var maxMessageBytes = int.Parse(broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
+        var maxMessageBytes = int.Parse(
+            broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
         var limit = Math.Min(BatchBytes, maxMessageBytes);
         var batch = new List<Letter>();
         var bytes = 0L;
@@ -172,16 +182,24 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         return builder.Build();
     }
 
-    private static IEnumerable<Letter> ReadLetters(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copiesRecords) =>
+    private static IEnumerable<Letter> ReadLetters(
+        SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copiesRecords) =>
         from letter in letters
         from record in ReadRecords(source, letter, copiesRecords)
-        select new Letter(record.Offset, record.Codec, record.Key, record.Value, CreateHeaders(id, source.TopicPartition, record.Offset, letter));
+        select new Letter(
+            record.Offset,
+            record.Codec,
+            record.Key,
+            record.Value,
+            CreateHeaders(id, source.TopicPartition, record.Offset, letter));
 
     /// <summary>
-    /// Reads the records of a range that still exist after compaction and retention. Records of a damaged batch have neither key nor value.
+    /// Reads the records of a range that still exist after compaction and retention. Records of a damaged batch have
+    /// neither key nor value.
     /// </summary>
     /// <exception cref="InvalidDataException">The log cannot be read at the moment.</exception>
-    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> ReadRecords(Replica source, DeadLetter letter, bool copiesRecords)
+    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> ReadRecords(
+        Replica source, DeadLetter letter, bool copiesRecords)
     {
         var records = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
         var nextOffset = letter.First;
@@ -250,7 +268,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         }
     }
 
-    private static List<KeyValuePair<string, byte[]?>> CreateHeaders(SharePartitionId id, TopicPartition source, long offset, DeadLetter letter)
+    private static List<KeyValuePair<string, byte[]?>> CreateHeaders(
+        SharePartitionId id, TopicPartition source, long offset, DeadLetter letter)
     {
         return
         [
@@ -259,10 +278,15 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             CreateHeader("offset", offset.ToString(CultureInfo.InvariantCulture)),
             CreateHeader("group", id.Group),
             CreateHeader("delivery.count", letter.Deliveries.ToString(CultureInfo.InvariantCulture)),
-            CreateHeader("message", letter.IsRejected ? "Offset rejected by client." : "The record was delivered as often as the group allows."),
+            CreateHeader(
+                "message",
+                letter.IsRejected
+                    ? "Offset rejected by client."
+                    : "The record was delivered as often as the group allows."),
         ];
 
-        static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(HeaderPrefix + name, Encoding.UTF8.GetBytes(value));
+        static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>
+            new(HeaderPrefix + name, Encoding.UTF8.GetBytes(value));
     }
 
     /// <returns>Null when the batch is written.</returns>
@@ -281,7 +305,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         }
     }
 
-    private async Task<(string? Problem, bool IsRetriable)> ProduceOnceAsync(string name, int sourcePartition, byte[] batch)
+    private async Task<(string? Problem, bool IsRetriable)> ProduceOnceAsync(
+        string name, int sourcePartition, byte[] batch)
     {
         const string NoLeader = "the partition has no leader";
         if (broker.Image.FindTopic(name) is not { } topic)
@@ -304,7 +329,8 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         };
         try
         {
-            var response = await others.RequestAsync(registration.Leader, request, RequestTimeout, CancellationToken.None);
+            var response =
+                await others.RequestAsync(registration.Leader, request, RequestTimeout, CancellationToken.None);
             var result = response.Responses[0].PartitionResponses[0];
             if (result.ErrorCode == ErrorCode.None)
             {
@@ -326,5 +352,6 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     [LoggerMessage(
         Level = LogLevel.Warning,
         Message = "Share group {Group} keeps the records of {Partition} that it gave up from offset {First} on, until {Topic} takes them: {Problem}")]
-    private static partial void NotWritten(ILogger logger, string group, TopicPartition partition, long first, string topic, string problem);
+    private static partial void NotWritten(
+        ILogger logger, string group, TopicPartition partition, long first, string topic, string problem);
 }

@@ -24,9 +24,12 @@ public enum DeliveryState : sbyte
 /// <param name="Last">Inclusive.</param>
 /// <param name="Deliveries">How often they were given to a consumer.</param>
 /// <param name="Member">The consumer that has them; null while none has.</param>
-/// <param name="UntilMs">For acquired records, when the lock expires. For available records, when they may be delivered again.</param>
+/// <param name="UntilMs">
+/// For acquired records, when the lock expires. For available records, when they may be delivered again.
+/// </param>
 /// <param name="IsUnwritten">True if this state is not written to the share coordinator yet.</param>
-public readonly record struct InFlight(long First, long Last, DeliveryState State, short Deliveries, string? Member, long UntilMs, bool IsUnwritten)
+public readonly record struct InFlight(
+    long First, long Last, DeliveryState State, short Deliveries, string? Member, long UntilMs, bool IsUnwritten)
 {
     public bool IsDone => State is DeliveryState.Acknowledged or DeliveryState.Archived;
 
@@ -34,7 +37,9 @@ public readonly record struct InFlight(long First, long Last, DeliveryState Stat
 
     public bool IsFree(long nowMs) => State == DeliveryState.Available && UntilMs <= nowMs;
 
-    /// <summary>Whether the next range starts right after this one and has the same state, so that both can be merged.</summary>
+    /// <summary>
+    /// Whether the next range starts right after this one and has the same state, so that both can be merged.
+    /// </summary>
     public bool Continues(in InFlight next) =>
         Last + 1 == next.First
         && State == next.State
@@ -70,7 +75,9 @@ internal sealed class InFlightList
         }
     }
 
-    /// <returns>The entry that holds an offset, or the next one behind it; <see cref="Count"/> where there is none.</returns>
+    /// <returns>
+    /// The entry that holds an offset, or the next one behind it; <see cref="Count"/> where there is none.
+    /// </returns>
     public int IndexOf(long offset)
     {
         var low = 0;
@@ -92,7 +99,9 @@ internal sealed class InFlightList
     }
 
     /// <summary>Rewrites the entries between two offsets, both included.</summary>
-    /// <param name="change">Receives each entry, cut at the two offsets, and passes its replacements to the callback.</param>
+    /// <param name="change">
+    /// Receives each entry, cut at the two offsets, and passes its replacements to the callback.
+    /// </param>
     public void Change(long first, long last, Action<InFlight, Action<InFlight>> change)
     {
         var begin = IndexOf(first);
@@ -113,7 +122,8 @@ internal sealed class InFlightList
                 AddReplacement(range with { Last = first - 1 });
             }
 
-            change(range with { First = Math.Max(range.First, first), Last = Math.Min(range.Last, last) }, AddReplacement);
+            change(
+                range with { First = Math.Max(range.First, first), Last = Math.Min(range.Last, last) }, AddReplacement);
             if (range.Last > last)
             {
                 AddReplacement(range with { First = last + 1 });

@@ -1,16 +1,21 @@
 namespace Milena.Broker.Sharing;
 
 /// <summary>
-/// Holds a record back while an earlier record of the same key is incomplete, so that each key is processed in order (<c>share.ordering=key</c>).
+/// Holds a record back while an earlier record of the same key is incomplete, so that each key is processed in order
+/// (<c>share.ordering=key</c>).
 /// </summary>
-/// <remarks>Keys are compared by a 64-bit hash. A collision only makes two keys wait for each other needlessly.</remarks>
+/// <remarks>
+/// Keys are compared by a 64-bit hash. A collision only makes two keys wait for each other needlessly.
+/// </remarks>
 internal sealed class KeyOrder
 {
     private readonly Dictionary<long, ulong> _keyHashByOffset = [];
     private readonly HashSet<ulong> _blockedKeys = [];
 
     /// <summary>Begins to give out records from an offset on.</summary>
-    /// <param name="flight">The records in flight. Acquired and waiting records hold back later records of their keys.</param>
+    /// <param name="flight">
+    /// The records in flight. Acquired and waiting records hold back later records of their keys.
+    /// </param>
     public void Begin(IEnumerable<InFlight> flight, long startOffset, long from, long nowMs)
     {
         foreach (var completedOffset in _keyHashByOffset.Keys.Where(offset => offset < startOffset).ToList())
@@ -38,13 +43,14 @@ internal sealed class KeyOrder
     }
 
     /// <summary>
-    /// Stores the key of a record, which must be known before <see cref="TryClaimKey"/> is called. Records without a key are not ordered.
+    /// Stores the key of a record, which must be known before <see cref="TryClaimKey"/> is called. Records without a
+    /// key are not ordered.
     /// </summary>
     public void SetKeyHash(long offset, ulong key) => _keyHashByOffset[offset] = key;
 
     /// <summary>
-    /// Whether a record may be delivered. Call it once per record, in order of offset: the record holds back later records of its key, whatever the
-    /// result.
+    /// Whether a record may be delivered. Call it once per record, in order of offset: the record holds back later
+    /// records of its key, whatever the result.
     /// </summary>
     public bool TryClaimKey(long offset)
     {

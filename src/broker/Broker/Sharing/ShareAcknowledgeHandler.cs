@@ -7,12 +7,17 @@ using Milena.Security;
 namespace Milena.Broker.Sharing;
 
 /// <summary>Applies the acknowledgements of a share consumer, without fetching more records.</summary>
-public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSessions sessions) : GuardedApiHandler<ShareAcknowledgeRequest>(
-    ApiKey.ShareAcknowledge, new(1, 2), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSessions sessions)
+    : GuardedApiHandler<ShareAcknowledgeRequest>(
+        ApiKey.ShareAcknowledge,
+        new(1, 2),
+        [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ShareAcknowledgeRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ShareAcknowledgeRequest request)
     {
-        if (requests.ValidateGroupAndMember(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } rejection)
+        if (requests.ValidateGroupAndMember(request.GroupId, request.MemberId)
+            is { Error: not ErrorCode.None } rejection)
         {
             return new ShareAcknowledgeResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message };
         }
@@ -20,7 +25,8 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
         var group = request.GroupId!;
         var member = request.MemberId!;
         var error = sessions.ContinueOrBeginSession(
-            group, member, request.ShareSessionEpoch, mayBegin: false, context.Connection, [], [], out var session, out var isLast);
+            group, member, request.ShareSessionEpoch, mayBegin: false, context.Connection, [], [], out var session,
+            out var isLast);
         if (error != ErrorCode.None)
         {
             return new ShareAcknowledgeResponse { ErrorCode = error };
@@ -84,7 +90,8 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
         });
         if (address is not null && !response.NodeEndpoints.Exists(node => node.NodeId == address.Id))
         {
-            response.NodeEndpoints.Add(new() { NodeId = address.Id, Host = address.Host, Port = address.Port, Rack = address.Rack });
+            response.NodeEndpoints.Add(
+                new() { NodeId = address.Id, Host = address.Host, Port = address.Port, Rack = address.Rack });
         }
     }
 }

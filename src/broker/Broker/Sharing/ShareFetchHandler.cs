@@ -8,9 +8,14 @@ using Milena.Storage;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>Applies a share consumer's acknowledgements, and then acquires records for it. Waits if there are none.</summary>
-public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests requests, ShareSessions sessions) : GuardedApiHandler<ShareFetchRequest>(
-    ApiKey.ShareFetch, new(1, 2), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+/// <summary>
+/// Applies a share consumer's acknowledgements, and then acquires records for it. Waits if there are none.
+/// </summary>
+public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests requests, ShareSessions sessions)
+    : GuardedApiHandler<ShareFetchRequest>(
+        ApiKey.ShareFetch,
+        new(1, 2),
+        [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
     /// <summary>The consumer wants no more records than it names, not even the rest of a batch.</summary>
     private const sbyte StrictMode = 1;
@@ -28,12 +33,15 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         var group = request.GroupId!;
         var member = request.MemberId!;
         var requested = request.Topics
-            .SelectMany(topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition.PartitionIndex)))
+            .SelectMany(
+                topic => topic.Partitions.Select(
+                    partition => new SharePartitionId(group, topic.TopicId, partition.PartitionIndex)))
             .ToList();
         var forgotten = request.ForgottenTopicsData.SelectMany(
             topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition)));
         var error = sessions.ContinueOrBeginSession(
-            group, member, request.ShareSessionEpoch, mayBegin: true, context.Connection, requested, forgotten, out var session, out var isLast);
+            group, member, request.ShareSessionEpoch, mayBegin: true, context.Connection, requested, forgotten,
+            out var session, out var isLast);
         if (error != ErrorCode.None)
         {
             return new ShareFetchResponse { ErrorCode = error };
@@ -91,7 +99,8 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     }
 
     private static bool HasAcknowledgements(ShareFetchRequest request) =>
-        request.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0));
+        request.Topics.Exists(
+            topic => topic.Partitions.Exists(partition => partition.AcknowledgementBatches.Count > 0));
 
     private List<(SharePartitionId Id, Task<ShareRequests.Outcome> Outcome)> StartAcknowledgements(
         RequestContext context, ShareFetchRequest request, string group, string member)
@@ -113,7 +122,11 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
     /// <param name="acknowledged">Ends the wait for records; null where the request has no acknowledgements.</param>
     private async Task AcquireOrWaitAsync(
-        RequestContext context, ShareFetchRequest request, ShareSession session, ShareFetchResponseBuilder response, Task? acknowledged)
+        RequestContext context,
+        ShareFetchRequest request,
+        ShareSession session,
+        ShareFetchResponseBuilder response,
+        Task? acknowledged)
     {
         var started = broker.Time.GetTimestamp();
         var connection = context.Connection;
@@ -142,14 +155,17 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 }
 
                 var blocksLaterRequest = connection.WakeCount != initialWakeCount;
-                if (blocksLaterRequest || connection.Closed.IsCancellationRequested || acknowledged is { IsCompleted: true })
+                if (blocksLaterRequest
+                    || connection.Closed.IsCancellationRequested
+                    || acknowledged is { IsCompleted: true })
                 {
                     return;
                 }
 
                 var woken = acknowledged is null ? changed.Woken : Task.WhenAny(changed.Woken, acknowledged);
                 // The loop checks once more, whatever ended the wait.
-                await woken.WaitAsync(remaining, broker.Time, connection.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await woken.WaitAsync(remaining, broker.Time, connection.Closed)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         finally
@@ -163,12 +179,15 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     }
 
     /// <summary>
-    /// Subscribes to new records and to records that other consumers release. Called repeatedly, because a partition is replaced when its leader
-    /// epoch changes.
+    /// Subscribes to new records and to records that other consumers release. Called repeatedly, because a partition is
+    /// replaced when its leader epoch changes.
     /// </summary>
     /// <returns>True if a partition is not served, which the consumer must learn.</returns>
     private bool WatchPartitions(
-        RequestContext context, IReadOnlyList<SharePartitionId> partitionIds, List<SharedPartition> watched, FetchWait changed,
+        RequestContext context,
+        IReadOnlyList<SharePartitionId> partitionIds,
+        List<SharedPartition> watched,
+        FetchWait changed,
         ShareFetchResponseBuilder response)
     {
         var hasFailed = false;
@@ -193,7 +212,10 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
     /// <returns>Whether the consumer is to be served now.</returns>
     private bool AcquireRecords(
-        RequestContext context, ShareFetchRequest request, ShareSession session, IReadOnlyList<SharePartitionId> partitionIds,
+        RequestContext context,
+        ShareFetchRequest request,
+        ShareSession session,
+        IReadOnlyList<SharePartitionId> partitionIds,
         ShareFetchResponseBuilder response)
     {
         var remainingRecords = (long)Math.Min(request.MaxRecords, MaxRecords);
@@ -221,7 +243,8 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
             try
             {
                 var isStrict = request.ShareAcquireMode == StrictMode;
-                var acquired = partition!.Acquire(session.Member, (int)remainingRecords, remainingBytes, atLeastOneBatch, isStrict);
+                var acquired = partition!.Acquire(
+                    session.Member, (int)remainingRecords, remainingBytes, atLeastOneBatch, isStrict);
                 if (acquired is { } read)
                 {
                     response.AddAcquiredRecords(id, read);

@@ -53,7 +53,12 @@ internal sealed class ShareFetchResponseBuilder(RequestContext context, ShareReq
             Response.Responses.Add(topic);
         }
 
-        data = new() { PartitionIndex = id.Partition, Records = Records.Empty, CurrentLeader = new() { LeaderId = -1, LeaderEpoch = -1 } };
+        data = new()
+        {
+            PartitionIndex = id.Partition,
+            Records = Records.Empty,
+            CurrentLeader = new() { LeaderId = -1, LeaderEpoch = -1 },
+        };
         topic.Partitions.Add(data);
         _partitions.Add(id, data);
         return data;
@@ -69,7 +74,8 @@ internal sealed class ShareFetchResponseBuilder(RequestContext context, ShareReq
 
         if (address is not null && !Response.NodeEndpoints.Exists(node => node.NodeId == address.Id))
         {
-            Response.NodeEndpoints.Add(new() { NodeId = address.Id, Host = address.Host, Port = address.Port, Rack = address.Rack });
+            Response.NodeEndpoints.Add(
+                new() { NodeId = address.Id, Host = address.Host, Port = address.Port, Rack = address.Rack });
         }
     }
 }

@@ -8,12 +8,17 @@ using Milena.Security;
 namespace Milena.Broker.Sharing;
 
 /// <summary>
-/// ShareGroupHeartbeat: members join, stay in and leave share groups. They must be allowed to describe the topics that they subscribe to.
+/// ShareGroupHeartbeat: members join, stay in and leave share groups. They must be allowed to describe the topics that
+/// they subscribe to.
 /// </summary>
-public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRouting routing) : GuardedApiHandler<ShareGroupHeartbeatRequest>(
-    ApiKey.ShareGroupHeartbeat, new(1, 1), [new(Operation.Read, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRouting routing)
+    : GuardedApiHandler<ShareGroupHeartbeatRequest>(
+        ApiKey.ShareGroupHeartbeat,
+        new(1, 1),
+        [new(Operation.Read, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ShareGroupHeartbeatRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ShareGroupHeartbeatRequest request)
     {
         if (!Features.SharesGroups(broker.Image))
         {
@@ -24,7 +29,8 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
             };
         }
 
-        if (request.SubscribedTopicNames?.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic))) == true)
+        if (request.SubscribedTopicNames?.Exists(topic => !context.Allows(Operation.Describe, Resource.Topic(topic)))
+            == true)
         {
             return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.TopicAuthorizationFailed };
         }
@@ -55,14 +61,21 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
         new ShareGroupHeartbeatResponse { ErrorCode = error };
 
     private IEnumerable<TopicPartition> ListPartitions(string topic) =>
-        Enumerable.Range(0, broker.Image.FindTopic(topic)?.Partitions.Length ?? 0).Select(partition => new TopicPartition(topic, partition));
+        Enumerable.Range(0, broker.Image.FindTopic(topic)?.Partitions.Length ?? 0)
+            .Select(partition => new TopicPartition(topic, partition));
 }
 
-/// <summary>Describes share groups, each by its own coordinator. A group with topics that the client may not see is not described.</summary>
+/// <summary>
+/// Describes share groups, each by its own coordinator. A group with topics that the client may not see is not
+/// described.
+/// </summary>
 public sealed class ShareGroupDescribeHandler(GroupRouting routing) : ApiHandler<ShareGroupDescribeRequest>(
-    ApiKey.ShareGroupDescribe, new(1, 1), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+    ApiKey.ShareGroupDescribe,
+    new(1, 1),
+    [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ShareGroupDescribeRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ShareGroupDescribeRequest request)
     {
         var groups = await routing.DescribeAsync(
             context,

@@ -5,7 +5,9 @@ using Milena.Settings;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>What share groups are allowed: the settings of each group, within the limits of the broker (KIP-1240).</summary>
+/// <summary>
+/// What share groups are allowed: the settings of each group, within the limits of the broker (KIP-1240).
+/// </summary>
 public sealed class ShareGroupSettings(StaticSettings broker)
 {
     /// <summary>From which record on a group begins to consume a partition.</summary>
@@ -58,7 +60,8 @@ public sealed class ShareGroupSettings(StaticSettings broker)
     public static bool SeesOnlyCommitted(MetadataImage image, string group) =>
         GetGroupConfig(image, group).GetValueOrDefault(IsolationLevel) == "read_committed";
 
-    public static string OffsetResetOf(MetadataImage image, string group) => GetGroupConfig(image, group).GetValueOrDefault(OffsetReset) ?? Latest;
+    public static string OffsetResetOf(MetadataImage image, string group) =>
+        GetGroupConfig(image, group).GetValueOrDefault(OffsetReset) ?? Latest;
 
     public static bool MayRenew(MetadataImage image, string group) =>
         GetGroupConfig(image, group).GetValueOrDefault("share.renew.acknowledge.enable") != "false";
@@ -67,7 +70,11 @@ public sealed class ShareGroupSettings(StaticSettings broker)
         image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group));
 
     private int GetClampedSetting(
-        ImmutableSortedDictionary<string, string> groupConfig, string name, string defaultSetting, string minSetting, string maxSetting)
+        ImmutableSortedDictionary<string, string> groupConfig,
+        string name,
+        string defaultSetting,
+        string minSetting,
+        string maxSetting)
     {
         if (FindIntSetting(groupConfig, name) is not { } value)
         {

@@ -9,25 +9,31 @@ using Milena.Security;
 namespace Milena.Broker.Sharing;
 
 /// <summary>
-/// Reports the progress of share groups. The group coordinators supply the partitions, the share coordinators the offsets, and the leaders the end
-/// offsets for the lag.
+/// Reports the progress of share groups. The group coordinators supply the partitions, the share coordinators the
+/// offsets, and the leaders the end offsets for the lag.
 /// </summary>
-public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, GroupRouting routing, ShareStates states, BrokerRequests otherBrokers)
+public sealed class DescribeShareGroupOffsetsHandler(
+    BrokerContext broker, GroupRouting routing, ShareStates states, BrokerRequests otherBrokers)
     : ApiHandler<DescribeShareGroupOffsetsRequest>(
-        ApiKey.DescribeShareGroupOffsets, new(0, 1), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
+        ApiKey.DescribeShareGroupOffsets,
+        new(0, 1),
+        [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
     private const long UnknownOffset = -1;
     private const long LatestTimestamp = -1;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeShareGroupOffsetsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeShareGroupOffsetsRequest request)
     {
         var rejected = context.TakeRejected(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId));
         // Check the topics before asking the coordinator, because its response reveals whether a topic exists.
         var deniedTopicsByGroup = request.Groups
-            .SelectMany(group => context.TakeRejected(group.Topics ?? [], Operation.Describe, topic => Resource.Topic(topic.TopicName))
-                .Select(topic => (group.GroupId, Topic: topic)))
+            .SelectMany(
+                group => context.TakeRejected(
+                    group.Topics ?? [], Operation.Describe, topic => Resource.Topic(topic.TopicName))
+                    .Select(topic => (group.GroupId, Topic: topic)))
             .ToLookup(entry => entry.GroupId, entry => entry.Topic);
         var groups = await routing.ScatterAsync(
             context,
@@ -75,12 +81,13 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
         DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestTopic topic) => new()
         {
             TopicName = topic.TopicName,
-            Partitions = topic.Partitions.ConvertAll(partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
-            {
-                PartitionIndex = partition,
-                StartOffset = UnknownOffset,
-                ErrorCode = ErrorCode.TopicAuthorizationFailed,
-            }),
+            Partitions = topic.Partitions.ConvertAll(
+                partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
+                {
+                    PartitionIndex = partition,
+                    StartOffset = UnknownOffset,
+                    ErrorCode = ErrorCode.TopicAuthorizationFailed,
+                }),
         };
 
     private async Task FillOffsetAndLagAsync(
@@ -122,7 +129,8 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
             return replica!.HighWatermark;
         }
 
-        if (broker.Image.FindTopic(id.TopicId) is not { } topic || topic.Find(id.Partition) is not { Leader: >= 0 } registration
+        if (broker.Image.FindTopic(id.TopicId) is not { } topic
+            || topic.Find(id.Partition) is not { Leader: >= 0 } registration
             || registration.Leader == broker.BrokerId)
         {
             return UnknownOffset;
@@ -133,10 +141,20 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
             var request = new ListOffsetsRequest
             {
                 ReplicaId = -1,
-                Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = id.Partition, Timestamp = LatestTimestamp }] }]
+                Topics =
+                [
+                    new()
+                    {
+                        Name = topic.Name,
+                        Partitions = [new() { PartitionIndex = id.Partition, Timestamp = LatestTimestamp }],
+                    },
+                ]
             };
-            var response = await otherBrokers.RequestAsync(registration.Leader, request, Timeout, CancellationToken.None);
-            return response.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } found ? found.Offset : UnknownOffset;
+            var response =
+                await otherBrokers.RequestAsync(registration.Leader, request, Timeout, CancellationToken.None);
+            return response.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } found
+                ? found.Offset
+                : UnknownOffset;
         }
         catch (Exception e) when (BrokerRequests.IsNoResponse(e))
         {
@@ -146,10 +164,14 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
 }
 
 /// <summary>Sets the start offsets of an empty share group.</summary>
-public sealed class AlterShareGroupOffsetsHandler(GroupRouting routing) : GuardedApiHandler<AlterShareGroupOffsetsRequest>(
-    ApiKey.AlterShareGroupOffsets, new(0, 0), [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+public sealed class AlterShareGroupOffsetsHandler(GroupRouting routing)
+    : GuardedApiHandler<AlterShareGroupOffsetsRequest>(
+        ApiKey.AlterShareGroupOffsets,
+        new(0, 0),
+        [new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterShareGroupOffsetsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AlterShareGroupOffsetsRequest request)
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.TopicName));
         var result = CoordinatorResult.Failed(ErrorCode.InvalidGroupId);
@@ -158,16 +180,19 @@ public sealed class AlterShareGroupOffsetsHandler(GroupRouting routing) : Guarde
             result = await routing.RequestAsync(context, request.GroupId, request);
         }
 
-        var response = result.Response as AlterShareGroupOffsetsResponse ?? new AlterShareGroupOffsetsResponse { ErrorCode = result.Error };
-        response.Responses.AddRange(rejected.Select(topic => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponseTopic
-        {
-            TopicName = topic.TopicName,
-            Partitions = topic.Partitions.ConvertAll(partition => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition
+        var response = result.Response as AlterShareGroupOffsetsResponse
+            ?? new AlterShareGroupOffsetsResponse { ErrorCode = result.Error };
+        response.Responses.AddRange(
+            rejected.Select(topic => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponseTopic
             {
-                PartitionIndex = partition.PartitionIndex,
-                ErrorCode = ErrorCode.TopicAuthorizationFailed
-            }),
-        }));
+                TopicName = topic.TopicName,
+                Partitions = topic.Partitions.ConvertAll(
+                    partition => new AlterShareGroupOffsetsResponse.AlterShareGroupOffsetsResponsePartition
+                    {
+                        PartitionIndex = partition.PartitionIndex,
+                        ErrorCode = ErrorCode.TopicAuthorizationFailed
+                    }),
+            }));
         return response;
     }
 
@@ -178,10 +203,14 @@ public sealed class AlterShareGroupOffsetsHandler(GroupRouting routing) : Guarde
 }
 
 /// <summary>Deletes the offsets of an empty share group for some topics.</summary>
-public sealed class DeleteShareGroupOffsetsHandler(GroupRouting routing) : GuardedApiHandler<DeleteShareGroupOffsetsRequest>(
-    ApiKey.DeleteShareGroupOffsets, new(0, 0), [new(Operation.Delete, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+public sealed class DeleteShareGroupOffsetsHandler(GroupRouting routing)
+    : GuardedApiHandler<DeleteShareGroupOffsetsRequest>(
+        ApiKey.DeleteShareGroupOffsets,
+        new(0, 0),
+        [new(Operation.Delete, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DeleteShareGroupOffsetsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DeleteShareGroupOffsetsRequest request)
     {
         var rejected = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.TopicName));
         var result = CoordinatorResult.Failed(ErrorCode.InvalidGroupId);
@@ -190,17 +219,20 @@ public sealed class DeleteShareGroupOffsetsHandler(GroupRouting routing) : Guard
             result = await routing.RequestAsync(context, request.GroupId, request);
         }
 
-        var response = result.Response as DeleteShareGroupOffsetsResponse ?? new DeleteShareGroupOffsetsResponse { ErrorCode = result.Error };
-        response.Responses.AddRange(rejected.Select(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic
-        {
-            TopicName = topic.TopicName,
-            ErrorCode = ErrorCode.TopicAuthorizationFailed
-        }));
+        var response = result.Response as DeleteShareGroupOffsetsResponse
+            ?? new DeleteShareGroupOffsetsResponse { ErrorCode = result.Error };
+        response.Responses.AddRange(
+            rejected.Select(topic => new DeleteShareGroupOffsetsResponse.DeleteShareGroupOffsetsResponseTopic
+            {
+                TopicName = topic.TopicName,
+                ErrorCode = ErrorCode.TopicAuthorizationFailed
+            }));
         return response;
     }
 
     protected override Resource ResourceOf(DeleteShareGroupOffsetsRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Reject(DeleteShareGroupOffsetsRequest request, short version, ErrorCode error) =>
+    protected override IResponseMessage Reject(
+        DeleteShareGroupOffsetsRequest request, short version, ErrorCode error) =>
         new DeleteShareGroupOffsetsResponse { ErrorCode = error };
 }

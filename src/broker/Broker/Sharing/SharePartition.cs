@@ -11,7 +11,10 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
 {
     private const int MaxBackoffDoublings = 30;
 
-    /// <summary>How long a record is held back after its first release. The time doubles with each further release; 0 disables the backoff.</summary>
+    /// <summary>
+    /// How long a record is held back after its first release. The time doubles with each further release; 0 disables
+    /// the backoff.
+    /// </summary>
     public int ReleaseBackoffMs { get; init; }
 
     public int MaxReleaseBackoffMs { get; init; } = 60_000;
@@ -34,7 +37,8 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
 /// <summary>A batch as it lies in the log.</summary>
 /// <param name="Last">Inclusive.</param>
 /// <param name="HasRecords">
-/// False for what consumers never see: control records, and those of aborted transactions where only committed ones count.
+/// False for what consumers never see: control records, and those of aborted transactions where only committed ones
+/// count.
 /// </param>
 public readonly record struct LogBatch(long First, long Last, bool HasRecords);
 
@@ -64,16 +68,19 @@ public readonly record struct Acknowledgement(long First, long Last, IReadOnlyLi
 public sealed record ShareChange(long StartOffset, int CompleteCount, IReadOnlyList<StateBatch> Batches);
 
 /// <summary>
-/// The state of one partition for a share group, on the partition's leader: which consumer holds which records, and the delivery state of the others.
+/// The state of one partition for a share group, on the partition's leader: which consumer holds which records, and the
+/// delivery state of the others.
 /// </summary>
 /// <remarks>
-/// No clock, no I/O, one thread at a time. Acknowledgements are confirmed when the result of <see cref="TakeChanges"/> is persisted. If that fails
-/// for good, the instance is dropped and a new one starts from the share coordinator's state. Only records whose acknowledgement was not confirmed
-/// may then be delivered again.
+/// No clock, no I/O, one thread at a time. Acknowledgements are confirmed when the result of <see cref="TakeChanges"/>
+/// is persisted. If that fails for good, the instance is dropped and a new one starts from the share coordinator's
+/// state. Only records whose acknowledgement was not confirmed may then be delivered again.
 /// </remarks>
 public sealed class SharePartition
 {
-    /// <summary>The most offsets in flight, whatever the size of the batches. The state of the window must fit into one record.</summary>
+    /// <summary>
+    /// The most offsets in flight, whatever the size of the batches. The state of the window must fit into one record.
+    /// </summary>
     private const int MaxWindow = 20_000;
 
     /// <summary>How long records are held back that the dead-letter topic has not taken.</summary>
@@ -90,11 +97,13 @@ public sealed class SharePartition
         StartOffset = startOffset;
         foreach (var batch in batches.Where(batch => batch.Last >= startOffset))
         {
-            // Offsets that the coordinator does not list were in flight and unacknowledged when the former leader stopped.
+            // Offsets that the coordinator does not list were in flight and unacknowledged when the former leader
+            // stopped.
             ExtendWindowTo(batch.First - 1);
             var first = Math.Max(batch.First, startOffset);
             var state = (DeliveryState)batch.State;
-            _inFlight.Add(new(first, batch.Last, state, batch.DeliveryCount, Member: null, UntilMs: 0, IsUnwritten: false));
+            _inFlight.Add(
+                new(first, batch.Last, state, batch.DeliveryCount, Member: null, UntilMs: 0, IsUnwritten: false));
         }
 
         TrimWindow();
@@ -115,7 +124,9 @@ public sealed class SharePartition
     /// <summary>The number of ranges in flight. It bounds the cost of an operation.</summary>
     public int RangeCount => _inFlight.Count;
 
-    /// <summary>The offset from which to read the log for a consumer; null if no record is free and the window is full.</summary>
+    /// <summary>
+    /// The offset from which to read the log for a consumer; null if no record is free and the window is full.
+    /// </summary>
     public long? NextOffset(long nowMs)
     {
         for (var index = 0; index < _inFlight.Count; index++)
@@ -132,10 +143,15 @@ public sealed class SharePartition
 
     /// <summary>Gives records to a consumer.</summary>
     /// <param name="from">Where the log was read from, see <see cref="NextOffset"/>.</param>
-    /// <param name="batches">The batches that were read. They are enumerated only until the consumer has enough.</param>
+    /// <param name="batches">
+    /// The batches that were read. They are enumerated only until the consumer has enough.
+    /// </param>
     /// <param name="maxRecords">A batch that is begun is given as a whole, unless <paramref name="isStrict"/>.</param>
-    /// <returns>The acquired records, in order. Each batch between the first and the last range contains some of them.</returns>
-    public List<AcquiredRange> Acquire(string member, long from, IEnumerable<LogBatch> batches, int maxRecords, bool isStrict, long nowMs)
+    /// <returns>
+    /// The acquired records, in order. Each batch between the first and the last range contains some of them.
+    /// </returns>
+    public List<AcquiredRange> Acquire(
+        string member, long from, IEnumerable<LogBatch> batches, int maxRecords, bool isStrict, long nowMs)
     {
         var next = Math.Max(from, StartOffset);
         if (Limits.OrdersByKey)
@@ -191,11 +207,16 @@ public sealed class SharePartition
         }
     }
 
-    /// <summary>Stores the hash of a record's key, if records are ordered by key. Call it before the record's batch is processed.</summary>
+    /// <summary>
+    /// Stores the hash of a record's key, if records are ordered by key. Call it before the record's batch is
+    /// processed.
+    /// </summary>
     public void SetKeyHash(long offset, ulong key) => _keyOrder.SetKeyHash(offset, key);
 
     /// <summary>Applies a consumer's acknowledgements, either all of them or none.</summary>
-    /// <param name="acknowledgements">In order, none of an offset twice; see <see cref="AcknowledgementRules"/>.</param>
+    /// <param name="acknowledgements">
+    /// In order, none of an offset twice; see <see cref="AcknowledgementRules"/>.
+    /// </param>
     /// <returns>INVALID_RECORD_STATE where the consumer does not have one of the records, or no longer.</returns>
     public ErrorCode Acknowledge(string member, IReadOnlyList<Acknowledgement> acknowledgements, long nowMs)
     {
@@ -241,7 +262,10 @@ public sealed class SharePartition
     /// <summary>Releases the records whose locks have expired.</summary>
     public void Expire(long nowMs) => ReleaseMatchingRanges(range => range.UntilMs <= nowMs, nowMs);
 
-    /// <summary>When <see cref="Expire"/> has something to do, or a record that was held back may be given out; null where that is never.</summary>
+    /// <summary>
+    /// When <see cref="Expire"/> has something to do, or a record that was held back may be given out; null where that
+    /// is never.
+    /// </summary>
     public long? NextDueMs(long nowMs)
     {
         long? due = null;
@@ -271,8 +295,8 @@ public sealed class SharePartition
     }
 
     /// <summary>
-    /// Takes the records that the group has given up since the last call, in order. They are not complete until <see cref="SettleDeadLetters"/>
-    /// archives them.
+    /// Takes the records that the group has given up since the last call, in order. They are not complete until
+    /// <see cref="SettleDeadLetters"/> archives them.
     /// </summary>
     public List<DeadLetter> TakeDeadLetters()
     {
@@ -282,8 +306,8 @@ public sealed class SharePartition
     }
 
     /// <summary>
-    /// Archives the records that the dead-letter topic has. The others are delivered again; those that have had all their deliveries are given up
-    /// again.
+    /// Archives the records that the dead-letter topic has. The others are delivered again; those that have had all
+    /// their deliveries are given up again.
     /// </summary>
     /// <param name="writtenEndOffset">The topic has the records below this offset.</param>
     public void SettleDeadLetters(IReadOnlyList<DeadLetter> letters, long writtenEndOffset, long nowMs)
@@ -301,7 +325,10 @@ public sealed class SharePartition
 
                 if (firstUnwritten <= range.Last)
                 {
-                    put(UnlockWithState(range with { First = firstUnwritten }, DeliveryState.Available) with { UntilMs = nowMs + DeadLetterPauseMs });
+                    put(UnlockWithState(range with { First = firstUnwritten }, DeliveryState.Available) with
+                    {
+                        UntilMs = nowMs + DeadLetterPauseMs,
+                    });
                 }
             });
         }
@@ -342,7 +369,8 @@ public sealed class SharePartition
     /// <summary>The state of each record in flight, for tests.</summary>
     public IEnumerable<InFlight> Flight => Enumerable.Range(0, _inFlight.Count).Select(index => _inFlight[index]);
 
-    private static InFlight UnlockWithState(InFlight range, DeliveryState state) => range with { State = state, Member = null, UntilMs = 0, IsUnwritten = true };
+    private static InFlight UnlockWithState(InFlight range, DeliveryState state) =>
+        range with { State = state, Member = null, UntilMs = 0, IsUnwritten = true };
 
     private InFlight ApplyAcknowledgement(InFlight range, AcknowledgeType type, long nowMs)
     {
@@ -454,11 +482,15 @@ public sealed class SharePartition
     {
         if (last >= EndOffset)
         {
-            _inFlight.Add(new(EndOffset, last, DeliveryState.Available, Deliveries: 0, Member: null, UntilMs: 0, IsUnwritten: false));
+            _inFlight.Add(
+                new(EndOffset, last, DeliveryState.Available, Deliveries: 0, Member: null, UntilMs: 0, IsUnwritten: false));
         }
     }
 
-    /// <summary>Trims the window, so that it starts at the first incomplete record and ends after the last record that was ever delivered.</summary>
+    /// <summary>
+    /// Trims the window, so that it starts at the first incomplete record and ends after the last record that was ever
+    /// delivered.
+    /// </summary>
     private void TrimWindow()
     {
         var completeRanges = 0;
@@ -474,7 +506,8 @@ public sealed class SharePartition
             _hasChanges = true;
         }
 
-        while (_inFlight.Count > 0 && _inFlight[_inFlight.Count - 1] is { State: DeliveryState.Available, Deliveries: 0 })
+        while (_inFlight.Count > 0
+            && _inFlight[_inFlight.Count - 1] is { State: DeliveryState.Available, Deliveries: 0 })
         {
             _inFlight.DropLast();
         }

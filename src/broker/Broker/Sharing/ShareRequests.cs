@@ -22,7 +22,9 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     {
         if (!Features.SharesGroups(broker.Image))
         {
-            return new(ErrorCode.UnsupportedVersion, $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it.");
+            return new(
+                ErrorCode.UnsupportedVersion,
+                $"Share groups need level 1 of {Features.ShareVersionName}: kafka-features raises it.");
         }
 
         if (string.IsNullOrEmpty(group))
@@ -60,9 +62,14 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     /// <summary>Applies a consumer's acknowledgements for one partition.</summary>
     /// <param name="mayRenew">The request says that it renews locks.</param>
     internal async Task<Outcome> AcknowledgeAsync(
-        RequestContext context, SharePartitionId id, string member, IReadOnlyList<Acknowledgement> acknowledgements, bool mayRenew)
+        RequestContext context,
+        SharePartitionId id,
+        string member,
+        IReadOnlyList<Acknowledgement> acknowledgements,
+        bool mayRenew)
     {
-        if (AcknowledgementRules.Validate(acknowledgements, mayRenew && ShareGroupSettings.MayRenew(broker.Image, id.Group)) is { } reason)
+        if (AcknowledgementRules.Validate(
+            acknowledgements, mayRenew && ShareGroupSettings.MayRenew(broker.Image, id.Group)) is { } reason)
         {
             return new(ErrorCode.InvalidRequest, reason);
         }
@@ -77,7 +84,8 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     }
 
     /// <summary>The leader that a client is to ask instead of this broker.</summary>
-    internal (int Leader, int Epoch, BrokerAddress? Address) FindLeaderHint(RequestContext context, SharePartitionId id, ErrorCode error)
+    internal (int Leader, int Epoch, BrokerAddress? Address) FindLeaderHint(
+        RequestContext context, SharePartitionId id, ErrorCode error)
     {
         if (error is not (ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)
             || broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is not { } registration)

@@ -4,7 +4,9 @@ using Milena.Network;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>What one consumer of a share group fetches from this broker, so that its requests name only what changes.</summary>
+/// <summary>
+/// What one consumer of a share group fetches from this broker, so that its requests name only what changes.
+/// </summary>
 /// <remarks>Belongs to <see cref="ShareSessions"/>, whose lock is held around every change.</remarks>
 internal sealed class ShareSession(string group, string member, ClientConnection connection)
 {
@@ -47,7 +49,8 @@ internal sealed class ShareSession(string group, string member, ClientConnection
 }
 
 /// <summary>
-/// The share sessions of this broker (KIP-932). A consumer's acquired records are released when its session or its connection ends.
+/// The share sessions of this broker (KIP-932). A consumer's acquired records are released when its session or its
+/// connection ends.
 /// </summary>
 public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
 {
@@ -70,10 +73,19 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
 
     /// <summary>Finds the session of a request, or begins one.</summary>
     /// <param name="mayBegin">False for acknowledgements, which are about what was fetched before.</param>
-    /// <param name="isLast">The consumer ends the session: the caller calls <see cref="End"/> when its acknowledgements are taken.</param>
+    /// <param name="isLast">
+    /// The consumer ends the session: the caller calls <see cref="End"/> when its acknowledgements are taken.
+    /// </param>
     internal ErrorCode ContinueOrBeginSession(
-        string group, string member, int epoch, bool mayBegin, ClientConnection connection,
-        IEnumerable<SharePartitionId> named, IEnumerable<SharePartitionId> forgotten, out ShareSession? session, out bool isLast)
+        string group,
+        string member,
+        int epoch,
+        bool mayBegin,
+        ClientConnection connection,
+        IEnumerable<SharePartitionId> named,
+        IEnumerable<SharePartitionId> forgotten,
+        out ShareSession? session,
+        out bool isLast)
     {
         isLast = epoch == LastEpoch;
         ShareSession? previousSession = null;
@@ -128,7 +140,8 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
         lock (_gate)
         {
             // Another connection may have begun a new session of the same member, whose records these are now.
-            if (!_sessions.TryGetValue((session.Group, session.Member), out var current) || !ReferenceEquals(current.Connection, session.Connection))
+            if (!_sessions.TryGetValue((session.Group, session.Member), out var current)
+                || !ReferenceEquals(current.Connection, session.Connection))
             {
                 return;
             }

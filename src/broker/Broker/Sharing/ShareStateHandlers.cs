@@ -7,7 +7,9 @@ using Milena.Security;
 
 namespace Milena.Broker.Sharing;
 
-/// <summary>A request of another broker about the states of share partitions. Each coordinator that runs here gets its part.</summary>
+/// <summary>
+/// A request of another broker about the states of share partitions. Each coordinator that runs here gets its part.
+/// </summary>
 /// <param name="idsOf">The share partitions that the request names.</param>
 /// <param name="partOf">The request for some of them.</param>
 /// <param name="resultsOf">The results in the response to a part, by topic.</param>
@@ -37,7 +39,8 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
             if (part.Key is { } partition)
             {
                 var ids = part.ToHashSet();
-                requests.Add((ids, coordinators.RequestAsync(partition, partOf(request, ids), context.ApiVersion, "", "")));
+                requests.Add(
+                    (ids, coordinators.RequestAsync(partition, partOf(request, ids), context.ApiVersion, "", "")));
             }
             else
             {
@@ -77,7 +80,8 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
 
     private TResponse MergeResponses(List<TResponse> responses, List<(SharePartitionId Id, ErrorCode Error)> failed)
     {
-        var results = responses.SelectMany(resultsOf).SelectMany(topic => topic.Results.Select(result => (topic.TopicId, Result: result)));
+        var results = responses.SelectMany(resultsOf)
+            .SelectMany(topic => topic.Results.Select(result => (topic.TopicId, Result: result)));
         var failures = failed.Select(entry => (entry.Id.TopicId, Result: failure(entry.Id.Partition, entry.Error)));
         var merged = new TResponse();
         foreach (var topic in results.Concat(failures).GroupBy(entry => entry.TopicId, entry => entry.Result))
@@ -92,7 +96,8 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
 /// <summary>The handlers of keys 83 to 87, which differ only in their messages.</summary>
 public static class ShareStateHandlers
 {
-    public static IEnumerable<IApiHandler> All(BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators) =>
+    public static IEnumerable<IApiHandler> All(
+        BrokerContext broker, ShareStates states, CoordinatorDirectory coordinators) =>
     [
         CreateInitializeHandler(broker, states, coordinators),
         CreateReadHandler(broker, states, coordinators),

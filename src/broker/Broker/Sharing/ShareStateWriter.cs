@@ -5,17 +5,21 @@ using Milena.Protocol;
 namespace Milena.Broker.Sharing;
 
 /// <summary>
-/// Persists the state of one share partition at its share coordinator. One write runs at a time; changes made meanwhile go together into the next
-/// write.
+/// Persists the state of one share partition at its share coordinator. One write runs at a time; changes made meanwhile
+/// go together into the next write.
 /// </summary>
 /// <remarks><see cref="ScheduleWrite"/> and <see cref="WhenIdle"/> are called with the owner's lock held.</remarks>
 /// <param name="take">What is to be written; null for nothing.</param>
-internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states, TimeProvider time, Func<Task<ShareChange?>> take)
+internal sealed class ShareStateWriter(
+    SharedPartition owner, ShareStates states, TimeProvider time, Func<Task<ShareChange?>> take)
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long temporary errors are retried. It covers a move of the coordinator, and clients wait no longer for a response.</summary>
+    /// <summary>
+    /// How long temporary errors are retried. It covers a move of the coordinator, and clients wait no longer for a
+    /// response.
+    /// </summary>
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(15);
 
     private readonly Lock _gate = new();
@@ -23,7 +27,9 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
     private TaskCompletionSource<ErrorCode>? _nextWrite;
     private bool _isWriting;
 
-    /// <summary>The error of a failed write. Its changes are lost, so nothing after it may be written or confirmed.</summary>
+    /// <summary>
+    /// The error of a failed write. Its changes are lost, so nothing after it may be written or confirmed.
+    /// </summary>
     private ErrorCode _failure;
 
     /// <summary>Writes all changes made so far.</summary>
@@ -56,7 +62,14 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
         var request = new ReadShareGroupStateRequest
         {
             GroupId = owner.Id.Group,
-            Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [new() { Partition = owner.Id.Partition, LeaderEpoch = owner.LeaderEpoch }] }],
+            Topics =
+            [
+                new()
+                {
+                    TopicId = owner.Id.TopicId,
+                    Partitions = [new() { Partition = owner.Id.Partition, LeaderEpoch = owner.LeaderEpoch }],
+                },
+            ],
         };
         ReadShareGroupStateResponse.PartitionResult? state = null;
         var error = await SendWithRetriesAsync(request, response =>
@@ -151,7 +164,8 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
     }
 
     /// <summary>Asks until the coordinator has responded, wherever it is by then.</summary>
-    private async Task<ErrorCode> SendWithRetriesAsync<TResponse>(IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> errorOf)
+    private async Task<ErrorCode> SendWithRetriesAsync<TResponse>(
+        IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> errorOf)
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();
@@ -162,8 +176,10 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             var error = result.Response is TResponse response ? errorOf(response) : result.Error;
             if (!ShareStates.IsTransient(error))
             {
-                // Another leader has read the state, an administrator has reset it, or the group is gone. Make the client refresh its metadata.
-                var isStale = error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest;
+                // Another leader has read the state, an administrator has reset it, or the group is gone. Make the
+                // client refresh its metadata.
+                var isStale =
+                    error is ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch or ErrorCode.InvalidRequest;
                 return isStale ? ErrorCode.NotLeaderOrFollower : error;
             }
 

@@ -12,10 +12,13 @@ namespace Milena.Broker.Sharing;
 /// <param name="Records">Whole batches, which may hold records that are not the consumer's.</param>
 internal readonly record struct ShareRead(Records Records, IReadOnlyList<AcquiredRange> Acquired, long Count);
 
-/// <summary>Runs a <see cref="SharePartition"/> with this broker's log and clock, and persists its state at the share coordinator.</summary>
+/// <summary>
+/// Runs a <see cref="SharePartition"/> with this broker's log and clock, and persists its state at the share
+/// coordinator.
+/// </summary>
 /// <remarks>
-/// Thread-safe. An instance serves one leader epoch. If its state cannot be persisted, it ends and notifies the waiting consumers. The next fetch
-/// creates a new instance, which starts from the persisted state.
+/// Thread-safe. An instance serves one leader epoch. If its state cannot be persisted, it ends and notifies the waiting
+/// consumers. The next fetch creates a new instance, which starts from the persisted state.
 /// </remarks>
 internal sealed partial class SharedPartition : IDisposable
 {
@@ -67,7 +70,9 @@ internal sealed partial class SharedPartition : IDisposable
     private long NowMs => (long)_broker.Time.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>Acquires the next free records for a consumer.</summary>
-    /// <param name="atLeastOneBatch">Whether a first batch above <paramref name="maxBytes"/> is acquired all the same.</param>
+    /// <param name="atLeastOneBatch">
+    /// Whether a first batch above <paramref name="maxBytes"/> is acquired all the same.
+    /// </param>
     /// <returns>Null where there are none now.</returns>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public ShareRead? Acquire(string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict)
@@ -94,7 +99,8 @@ internal sealed partial class SharedPartition : IDisposable
             }
 
             var isReadCommitted = ShareGroupSettings.SeesOnlyCommitted(image, Id.Group);
-            var read = AcquireFromLog(_partition, member, maxRecords, maxBytes, atLeastOneBatch, isStrict, isReadCommitted);
+            var read = AcquireFromLog(
+                _partition, member, maxRecords, maxBytes, atLeastOneBatch, isStrict, isReadCommitted);
             PersistAndUpdateTimer();
             return read;
         }
@@ -195,7 +201,13 @@ internal sealed partial class SharedPartition : IDisposable
     public void Dispose() => _timer.Dispose();
 
     private ShareRead? AcquireFromLog(
-        SharePartition partition, string member, int maxRecords, int maxBytes, bool atLeastOneBatch, bool isStrict, bool isReadCommitted)
+        SharePartition partition,
+        string member,
+        int maxRecords,
+        int maxBytes,
+        bool atLeastOneBatch,
+        bool isStrict,
+        bool isReadCommitted)
     {
         var log = Replica.Log;
         partition.LogStartMoved(log.LogStartOffset);
@@ -228,7 +240,8 @@ internal sealed partial class SharedPartition : IDisposable
                 var enumerator = new BatchEnumerator(slice, aborted);
                 if (isReadCommitted && log.FirstSegmentOffset > info.Start.SegmentBaseOffset)
                 {
-                    // The segment was deleted meanwhile, together with its list of aborted transactions. The next read starts after it.
+                    // The segment was deleted meanwhile, together with its list of aborted transactions. The next read
+                    // starts after it.
                     return null;
                 }
 
@@ -238,7 +251,8 @@ internal sealed partial class SharedPartition : IDisposable
                     hashKeys = (header, position) => HashKeys(partition, slice, header, position);
                 }
 
-                var acquired = partition.Acquire(member, from, enumerator.Batches(hashKeys), maxRecords, isStrict, NowMs);
+                var acquired = partition.Acquire(
+                    member, from, enumerator.Batches(hashKeys), maxRecords, isStrict, NowMs);
                 if (acquired.Count > 0)
                 {
                     isSliceHandedOver = true;
@@ -265,7 +279,10 @@ internal sealed partial class SharedPartition : IDisposable
         return null;
     }
 
-    /// <summary>A read checks every batch, so it must end where the acquisition will. The limit of bytes is mostly far beyond that.</summary>
+    /// <summary>
+    /// A read checks every batch, so it must end where the acquisition will. The limit of bytes is mostly far beyond
+    /// that.
+    /// </summary>
     private static long CountRecordsToRead(SharePartition partition, long from, int maxRecords)
     {
         // Other consumers may hold records in flight, and any record of the window may have to wait for its key.
@@ -275,7 +292,9 @@ internal sealed partial class SharedPartition : IDisposable
         return inFlight + newRecords;
     }
 
-    /// <summary>Hashes the keys of a batch. An unreadable batch is delivered as it is, and its consumer detects the damage.</summary>
+    /// <summary>
+    /// Hashes the keys of a batch. An unreadable batch is delivered as it is, and its consumer detects the damage.
+    /// </summary>
     private static void HashKeys(SharePartition partition, LogSlice slice, RecordBatchHeader header, int position) =>
         BatchRecords.TryVisit(slice, position, header, (in RecordBatchHeader _, in RecordView record, long offset) =>
         {
@@ -285,7 +304,9 @@ internal sealed partial class SharedPartition : IDisposable
             }
         });
 
-    /// <summary>Called after each change: persists the change, and sets the timer earlier if it would fire too late.</summary>
+    /// <summary>
+    /// Called after each change: persists the change, and sets the timer earlier if it would fire too late.
+    /// </summary>
     private Task<ErrorCode> PersistAndUpdateTimer()
     {
         if (_partition is not { } partition)
@@ -329,7 +350,10 @@ internal sealed partial class SharedPartition : IDisposable
         Waiters.Wake();
     }
 
-    /// <summary>Dead letters are written before their records count as archived: a crash in between writes them twice, and loses none.</summary>
+    /// <summary>
+    /// Dead letters are written before their records count as archived: a crash in between writes them twice, and loses
+    /// none.
+    /// </summary>
     private async Task<ShareChange?> TakeChangesAsync()
     {
         List<DeadLetter> letters;
@@ -377,7 +401,8 @@ internal sealed partial class SharedPartition : IDisposable
 
             if (error != ErrorCode.None)
             {
-                // A missing state does not appear on a retry. Report it to the consumer, instead of asking the coordinator again at once.
+                // A missing state does not appear on a retry. Report it to the consumer, instead of asking the
+                // coordinator again at once.
                 if (error == ErrorCode.NotLeaderOrFollower && IsLeading)
                 {
                     error = ErrorCode.UnknownServerError;

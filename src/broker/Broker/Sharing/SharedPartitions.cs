@@ -20,7 +20,8 @@ public sealed class SharedPartitions
         _deadLetters = deadLetters;
         _settings = new ShareGroupSettings(broker.Settings);
         broker.Replicas.Directory.LeadershipChanged += replica =>
-            RemovePartitionsWhere(partition => partition.Replica.TopicPartition == replica.TopicPartition && !partition.IsLeading);
+            RemovePartitionsWhere(
+                partition => partition.Replica.TopicPartition == replica.TopicPartition && !partition.IsLeading);
     }
 
     internal ShareGroupSettings Settings => _settings;
@@ -41,7 +42,9 @@ public sealed class SharedPartitions
         {
             if (_partitions.TryGetValue(id, out partition))
             {
-                if (partition.Error == ErrorCode.None && ReferenceEquals(partition.Replica, replica) && partition.LeaderEpoch == leadership.Epoch)
+                if (partition.Error == ErrorCode.None
+                    && ReferenceEquals(partition.Replica, replica)
+                    && partition.LeaderEpoch == leadership.Epoch)
                 {
                     return ErrorCode.None;
                 }
@@ -68,8 +71,8 @@ public sealed class SharedPartitions
     internal SharedPartition? FindExisting(SharePartitionId id) => _partitions.GetValueOrDefault(id);
 
     /// <summary>
-    /// Drops the partitions of a group that has no sessions here. An administrator may now change its offsets, which only the share coordinator
-    /// learns.
+    /// Drops the partitions of a group that has no sessions here. An administrator may now change its offsets, which
+    /// only the share coordinator learns.
     /// </summary>
     /// <param name="isIdle">Checked again after all changes are persisted.</param>
     internal async Task RemoveIdleGroupAsync(string group, Func<bool> isIdle)

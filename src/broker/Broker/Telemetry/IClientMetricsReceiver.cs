@@ -5,7 +5,9 @@ namespace Milena.Broker.Telemetry;
 /// <summary>Takes the metrics that clients push. Called by several threads.</summary>
 public interface IClientMetricsReceiver
 {
-    /// <param name="metrics">OpenTelemetry's <c>MetricsData</c> in Protobuf, decompressed. Valid only during the call.</param>
+    /// <param name="metrics">
+    /// OpenTelemetry's <c>MetricsData</c> in Protobuf, decompressed. Valid only during the call.
+    /// </param>
     /// <returns>False if the bytes are malformed.</returns>
     bool TryReceive(MetricsClient client, AskedMetrics asked, ReadOnlyMemory<byte> metrics);
 }
@@ -15,5 +17,6 @@ public interface IClientMetricsReceiver
 public sealed record AskedMetrics(IReadOnlyList<string> Prefixes, int IntervalMs)
 {
     public bool Has(string name) =>
-        Prefixes is [MetricsSubscription.All] || Prefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+        Prefixes is [MetricsSubscription.All]
+        || Prefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 }

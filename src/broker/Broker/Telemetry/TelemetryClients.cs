@@ -10,10 +10,12 @@ using Milena.Network;
 
 namespace Milena.Broker.Telemetry;
 
-/// <summary>The subscriptions to the metrics of clients, and the clients that follow them at this broker. Thread-safe.</summary>
+/// <summary>
+/// The subscriptions to the metrics of clients, and the clients that follow them at this broker. Thread-safe.
+/// </summary>
 /// <remarks>
-/// A client's state belongs to its connection, so the limits on connections bound it. Every broker computes the same subscription id, so a client may
-/// push at another broker than the one that it has asked.
+/// A client's state belongs to its connection, so the limits on connections bound it. Every broker computes the same
+/// subscription id, so a client may push at another broker than the one that it has asked.
 /// </remarks>
 public sealed partial class TelemetryClients(BrokerContext broker)
 {
@@ -24,7 +26,12 @@ public sealed partial class TelemetryClients(BrokerContext broker)
     private sealed record Snapshot(object Configs, MetricsSubscription[] Subscriptions);
 
     /// <summary>One client on one connection. The connection's requests come one after the other.</summary>
-    internal sealed record Client(Guid InstanceId, MetricsClient Names, MetricsSubscription[] Subscriptions, AskedMetrics Asked, int SubscriptionId)
+    internal sealed record Client(
+        Guid InstanceId,
+        MetricsClient Names,
+        MetricsSubscription[] Subscriptions,
+        AskedMetrics Asked,
+        int SubscriptionId)
     {
         /// <summary>The timestamp of the last push that was accepted.</summary>
         public long? PushedAt { get; set; }
@@ -45,7 +52,9 @@ public sealed partial class TelemetryClients(BrokerContext broker)
                 var subscriptions = configs
                     .Where(config => config.Key.Type == ConfigResourceType.ClientMetrics)
                     .OrderBy(config => config.Key.Name, StringComparer.Ordinal)
-                    .Select(config => _parsedSubscriptions.GetValue(config.Value, settings => new MetricsSubscription(settings)));
+                    .Select(
+                        config =>
+                            _parsedSubscriptions.GetValue(config.Value, settings => new MetricsSubscription(settings)));
                 snapshot = new Snapshot(configs, [.. subscriptions]);
                 _snapshot = snapshot;
             }
@@ -58,13 +67,19 @@ public sealed partial class TelemetryClients(BrokerContext broker)
     {
         var connection = context.Connection;
         var subscriptions = Subscriptions;
-        if (_clients.TryGetValue(connection, out var cached) && cached.InstanceId == instanceId && cached.Subscriptions.SequenceEqual(subscriptions))
+        if (_clients.TryGetValue(connection, out var cached)
+            && cached.InstanceId == instanceId
+            && cached.Subscriptions.SequenceEqual(subscriptions))
         {
             return cached;
         }
 
         var identity = new MetricsClient(
-            Uuid.ToText(instanceId), context.ClientId, connection.SoftwareName, connection.SoftwareVersion, connection.RemoteAddress,
+            Uuid.ToText(instanceId),
+            context.ClientId,
+            connection.SoftwareName,
+            connection.SoftwareVersion,
+            connection.RemoteAddress,
             connection.RemotePort);
         var metrics = MergeSubscriptions(subscriptions, identity);
         var fingerprint = $"{identity.InstanceId},{metrics.IntervalMs},{string.Join(',', metrics.Prefixes)}";
@@ -108,6 +123,7 @@ public sealed partial class TelemetryClients(BrokerContext broker)
     }
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "A subscription to client metrics leaves out a client at {Address}: its 'match' takes too long")]
+        Level = LogLevel.Warning,
+        Message = "A subscription to client metrics leaves out a client at {Address}: its 'match' takes too long")]
     private static partial void MatchTakesTooLong(ILogger log, string address);
 }

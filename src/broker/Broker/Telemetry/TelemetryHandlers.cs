@@ -5,13 +5,17 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Telemetry;
 
-/// <summary>Tells a client which of its metrics to push, and how often (KIP-714). As in Kafka, every client may ask.</summary>
-public sealed class GetTelemetrySubscriptionsHandler(BrokerContext broker, TelemetryClients clients) : ApiHandler<GetTelemetrySubscriptionsRequest>(
-    ApiKey.GetTelemetrySubscriptions, new(0, 0), [])
+/// <summary>
+/// Tells a client which of its metrics to push, and how often (KIP-714). As in Kafka, every client may ask.
+/// </summary>
+public sealed class GetTelemetrySubscriptionsHandler(BrokerContext broker, TelemetryClients clients)
+    : ApiHandler<GetTelemetrySubscriptionsRequest>(
+        ApiKey.GetTelemetrySubscriptions, new(0, 0), [])
 {
     public override bool IsAdvertised => clients.HasSubscriptions;
 
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, GetTelemetrySubscriptionsRequest request)
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, GetTelemetrySubscriptionsRequest request)
     {
         var instanceId = request.ClientInstanceId == Guid.Empty ? Uuid.New(Random.Shared) : request.ClientInstanceId;
         var client = clients.GetOrCreateClient(context, instanceId);
@@ -20,7 +24,12 @@ public sealed class GetTelemetrySubscriptionsHandler(BrokerContext broker, Telem
             ClientInstanceId = client.InstanceId,
             SubscriptionId = client.SubscriptionId,
             AcceptedCompressionTypes =
-                [(sbyte)CompressionCodec.Zstd, (sbyte)CompressionCodec.Lz4, (sbyte)CompressionCodec.Gzip, (sbyte)CompressionCodec.Snappy],
+                [
+                    (sbyte)CompressionCodec.Zstd,
+                    (sbyte)CompressionCodec.Lz4,
+                    (sbyte)CompressionCodec.Gzip,
+                    (sbyte)CompressionCodec.Snappy,
+                ],
             PushIntervalMs = client.Asked.IntervalMs,
             TelemetryMaxBytes = broker.Settings.GetInt("telemetry.max.bytes"),
             // Totals stay right when a push is lost, and when the client goes on at another broker.
@@ -30,9 +39,13 @@ public sealed class GetTelemetrySubscriptionsHandler(BrokerContext broker, Telem
     }
 }
 
-/// <summary>Takes the metrics of a client, and passes them to the broker's receiver (KIP-714). As in Kafka, every client may push.</summary>
-public sealed partial class PushTelemetryHandler(BrokerContext broker, TelemetryClients clients) : ApiHandler<PushTelemetryRequest>(
-    ApiKey.PushTelemetry, new(0, 0), [])
+/// <summary>
+/// Takes the metrics of a client, and passes them to the broker's receiver (KIP-714). As in Kafka, every client may
+/// push.
+/// </summary>
+public sealed partial class PushTelemetryHandler(BrokerContext broker, TelemetryClients clients)
+    : ApiHandler<PushTelemetryRequest>(
+        ApiKey.PushTelemetry, new(0, 0), [])
 {
     private int _hasWarned;
 
@@ -62,7 +75,9 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
         }
 
         // Half of the interval, because clients spread their first push over 0.5 to 1.5 intervals.
-        if (!request.Terminating && client.PushedAt is { } lastPush && broker.Time.GetElapsedTime(lastPush).TotalMilliseconds < client.Asked.IntervalMs / 2)
+        if (!request.Terminating
+            && client.PushedAt is { } lastPush
+            && broker.Time.GetElapsedTime(lastPush).TotalMilliseconds < client.Asked.IntervalMs / 2)
         {
             return ErrorCode.ThrottlingQuotaExceeded;
         }
@@ -89,7 +104,8 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
         return DeliverMetrics(client, codec, request.Metrics.Span, maxBytes);
     }
 
-    private ErrorCode DeliverMetrics(TelemetryClients.Client client, CompressionCodec codec, ReadOnlySpan<byte> metrics, int maxBytes)
+    private ErrorCode DeliverMetrics(
+        TelemetryClients.Client client, CompressionCodec codec, ReadOnlySpan<byte> metrics, int maxBytes)
     {
         if (broker.ClientMetrics is not { } receiver)
         {
@@ -101,7 +117,8 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
             return ErrorCode.None;
         }
 
-        var error = Compression.Decompress(codec, metrics, Math.Min(maxBytes, Compression.MaxDecompressedBound), out var output, out _);
+        var error = Compression.Decompress(
+            codec, metrics, Math.Min(maxBytes, Compression.MaxDecompressedBound), out var output, out _);
         using (output)
         {
             if (error == ErrorCode.MessageTooLarge)

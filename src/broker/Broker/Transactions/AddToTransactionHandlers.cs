@@ -7,20 +7,25 @@ using Milena.Security;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Adds partitions to transactions. Clients send versions 0 to 3; brokers send later versions, with several transactions at once.</summary>
-public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionRouting routing) : ApiHandler<AddPartitionsToTxnRequest>(
-    ApiKey.AddPartitionsToTxn,
-    new(0, 5),
-    [
-        new(Operation.Write, ResourceType.TransactionalId),
-        new(Operation.Write, ResourceType.Topic),
-        new(Operation.ClusterAction, ResourceType.Cluster)
-    ])
+/// <summary>
+/// Adds partitions to transactions. Clients send versions 0 to 3; brokers send later versions, with several
+/// transactions at once.
+/// </summary>
+public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionRouting routing)
+    : ApiHandler<AddPartitionsToTxnRequest>(
+        ApiKey.AddPartitionsToTxn,
+        new(0, 5),
+        [
+            new(Operation.Write, ResourceType.TransactionalId),
+            new(Operation.Write, ResourceType.Topic),
+            new(Operation.ClusterAction, ResourceType.Cluster)
+        ])
 {
     private const short FirstBrokerVersion = 4;
     private const short ProducerFencedVersion = 2;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddPartitionsToTxnRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AddPartitionsToTxnRequest request)
     {
         if (context.ApiVersion >= FirstBrokerVersion)
         {
@@ -30,7 +35,8 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
                 return new AddPartitionsToTxnResponse { ErrorCode = error };
             }
 
-            var additions = request.Transactions.Select(transaction => AddKnownPartitionsAsync(transaction, context.ApiVersion));
+            var additions = request.Transactions.Select(
+                transaction => AddKnownPartitionsAsync(transaction, context.ApiVersion));
             var results = await Task.WhenAll(additions);
             return new AddPartitionsToTxnResponse { ResultsByTransaction = [.. results] };
         }
@@ -46,7 +52,8 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
         result ??= await SendToCoordinatorAsync(clientTransaction, context.ApiVersion);
         foreach (var partition in result.TopicResults.SelectMany(topic => topic.ResultsByPartition))
         {
-            partition.PartitionErrorCode = TransactionRouting.ForVersion(partition.PartitionErrorCode, context.ApiVersion, ProducerFencedVersion);
+            partition.PartitionErrorCode = TransactionRouting.ForVersion(
+                partition.PartitionErrorCode, context.ApiVersion, ProducerFencedVersion);
         }
 
         return new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = result.TopicResults };
@@ -92,8 +99,8 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
     }
 
     /// <remarks>
-    /// Refuses unknown partitions. The asking broker may have seen a new topic before this broker. When the transaction ends, this broker would take
-    /// the topic for a deleted one, and write no marker to it.
+    /// Refuses unknown partitions. The asking broker may have seen a new topic before this broker. When the transaction
+    /// ends, this broker would take the topic for a deleted one, and write no marker to it.
     /// </remarks>
     private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddKnownPartitionsAsync(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction, short version)
@@ -105,19 +112,22 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
 
         return TransactionResponses.Of(
             transaction,
-            partition => IsKnownPartition(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition);
+            partition =>
+                IsKnownPartition(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition);
     }
 
     private bool AreAllPartitionsKnown(AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction) =>
         transaction.Topics.TrueForAll(
             topic => topic.Partitions.TrueForAll(partition => IsKnownPartition(new(topic.Name, partition))));
 
-    private bool IsKnownPartition(TopicPartition partition) => broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not null;
+    private bool IsKnownPartition(TopicPartition partition) =>
+        broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not null;
 
     private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> SendToCoordinatorAsync(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction, short version)
     {
-        var result = await routing.RequestAsync(transaction.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [transaction] }, version);
+        var result = await routing.RequestAsync(
+            transaction.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [transaction] }, version);
         if (result.Response is not AddPartitionsToTxnResponse response)
         {
             return TransactionResponses.Of(transaction, _ => result.Error);
@@ -128,18 +138,25 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
 }
 
 /// <summary>Adds a group's partition of the offsets topic to a transaction.</summary>
-public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRouting routing) : ApiHandler<AddOffsetsToTxnRequest>(
-    ApiKey.AddOffsetsToTxn, new(0, 4), [new(Operation.Write, ResourceType.TransactionalId), new(Operation.Read, ResourceType.Group)])
+public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRouting routing)
+    : ApiHandler<AddOffsetsToTxnRequest>(
+        ApiKey.AddOffsetsToTxn,
+        new(0, 4),
+        [new(Operation.Write, ResourceType.TransactionalId), new(Operation.Read, ResourceType.Group)])
 {
     private const short ProducerFencedVersion = 2;
 
     /// <summary>The AddPartitionsToTxn version that stands for a client that adds its partitions itself.</summary>
     private const short LastClientVersion = 3;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddOffsetsToTxnRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, AddOffsetsToTxnRequest request)
     {
         var error = await AddOffsetsPartitionAsync(context, request);
-        return new AddOffsetsToTxnResponse { ErrorCode = TransactionRouting.ForVersion(error, context.ApiVersion, ProducerFencedVersion) };
+        return new AddOffsetsToTxnResponse
+        {
+            ErrorCode = TransactionRouting.ForVersion(error, context.ApiVersion, ProducerFencedVersion),
+        };
     }
 
     private async Task<ErrorCode> AddOffsetsPartitionAsync(RequestContext context, AddOffsetsToTxnRequest request)
@@ -167,7 +184,8 @@ public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRout
             ProducerEpoch = request.ProducerEpoch,
             Topics = [new() { Name = TopicNames.ConsumerOffsets, Partitions = [partition] }],
         };
-        var result = await routing.RequestAsync(request.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [transaction] }, LastClientVersion);
+        var result = await routing.RequestAsync(
+            request.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [transaction] }, LastClientVersion);
         if (result.Response is not AddPartitionsToTxnResponse response)
         {
             return result.Error;

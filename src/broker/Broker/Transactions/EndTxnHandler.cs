@@ -5,13 +5,18 @@ using Milena.Security;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Commits or aborts a transaction. The response is sent when the decision is committed, before the markers are written.</summary>
+/// <summary>
+/// Commits or aborts a transaction. The response is sent when the decision is committed, before the markers are
+/// written.
+/// </summary>
 public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) : ApiHandler<EndTxnRequest>(
     ApiKey.EndTxn, new(0, 5), [new(Operation.Write, ResourceType.TransactionalId)])
 {
     private const short ProducerFencedVersion = 2;
 
-    /// <summary>From this epoch on the coordinator may need another producer id for the transaction that follows.</summary>
+    /// <summary>
+    /// From this epoch on the coordinator may need another producer id for the transaction that follows.
+    /// </summary>
     private const short LastEpoch = short.MaxValue - 1;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, EndTxnRequest request)
@@ -34,7 +39,8 @@ public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) :
 
         var result = await routing.RequestAsync(request.TransactionalId, request, context.ApiVersion, spareProducerId);
         var response = (EndTxnResponse?)result.Response ?? new EndTxnResponse { ErrorCode = result.Error };
-        response.ErrorCode = TransactionRouting.ForVersion(response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
+        response.ErrorCode = TransactionRouting.ForVersion(
+            response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
         return response;
     }
 }

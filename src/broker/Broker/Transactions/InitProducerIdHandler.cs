@@ -6,21 +6,26 @@ using Milena.Security;
 namespace Milena.Broker.Transactions;
 
 /// <summary>
-/// Gives idempotent producers their ids (KIP-98), and transactional ones the epoch by which earlier ones of the same transactional id are fenced.
+/// Gives idempotent producers their ids (KIP-98), and transactional ones the epoch by which earlier ones of the same
+/// transactional id are fenced.
 /// </summary>
-/// <remarks>Version 6 is not served: Kafka does not advertise it either while two-phase commit (KIP-939) is not stable.</remarks>
-public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouting routing, ProducerIds ids) : ApiHandler<InitProducerIdRequest>(
-    ApiKey.InitProducerId,
-    new(0, 5),
-    [
-        new(Operation.Write, ResourceType.TransactionalId),
-        new(Operation.IdempotentWrite, ResourceType.Cluster),
-        new(Operation.Write, ResourceType.Topic)
-    ])
+/// <remarks>
+/// Version 6 is not served: Kafka does not advertise it either while two-phase commit (KIP-939) is not stable.
+/// </remarks>
+public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouting routing, ProducerIds ids)
+    : ApiHandler<InitProducerIdRequest>(
+        ApiKey.InitProducerId,
+        new(0, 5),
+        [
+            new(Operation.Write, ResourceType.TransactionalId),
+            new(Operation.IdempotentWrite, ResourceType.Cluster),
+            new(Operation.Write, ResourceType.Topic)
+        ])
 {
     private const short ProducerFencedVersion = 4;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, InitProducerIdRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, InitProducerIdRequest request)
     {
         var hasProducerId = request.ProducerId >= 0;
         var hasProducerEpoch = request.ProducerEpoch >= 0;
@@ -40,7 +45,8 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         }
 
         // A client that may write to some topic may do so without duplicates (KIP-679).
-        if (!context.AllowsOnAny(Operation.Write, ResourceType.Topic) && !context.Allows(Operation.IdempotentWrite, Resource.Cluster))
+        if (!context.AllowsOnAny(Operation.Write, ResourceType.Topic)
+            && !context.Allows(Operation.IdempotentWrite, Resource.Cluster))
         {
             return CreateErrorResponse(ErrorCode.ClusterAuthorizationFailed);
         }
@@ -54,7 +60,8 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         return new InitProducerIdResponse { ProducerId = id, ProducerEpoch = 0 };
     }
 
-    private async Task<InitProducerIdResponse> InitTransactionalProducerAsync(RequestContext context, string transactionalId, InitProducerIdRequest request)
+    private async Task<InitProducerIdResponse> InitTransactionalProducerAsync(
+        RequestContext context, string transactionalId, InitProducerIdRequest request)
     {
         if (routing.PartitionOf(transactionalId) is not { } partition
             || broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader != broker.BrokerId)
@@ -62,14 +69,17 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
             return CreateErrorResponse(ErrorCode.NotCoordinator);
         }
 
-        // The coordinator needs a spare id for a new transactional id, and to replace a used-up or retired one. It serves others without one.
+        // The coordinator needs a spare id for a new transactional id, and to replace a used-up or retired one. It
+        // serves others without one.
         var allocation = await ids.TakeAsync(context.Connection.Closed);
         long? spareProducerId = allocation.Error == ErrorCode.None ? allocation.Id : null;
         var result = await routing.RequestAsync(transactionalId, request, context.ApiVersion, spareProducerId);
         var response = (InitProducerIdResponse?)result.Response ?? CreateErrorResponse(result.Error);
-        response.ErrorCode = TransactionRouting.ForVersion(response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
+        response.ErrorCode = TransactionRouting.ForVersion(
+            response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
         return response;
     }
 
-    private static InitProducerIdResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
+    private static InitProducerIdResponse CreateErrorResponse(ErrorCode error) =>
+        new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
 }

@@ -59,7 +59,8 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
         }
         catch (Exception e) when (ControllerClient.IsNoResponse(e))
         {
-            // Use an error that is retried at this broker: a producer without a transactional id has no coordinator to look for.
+            // Use an error that is retried at this broker: a producer without a transactional id has no coordinator to
+            // look for.
             return ErrorCode.CoordinatorLoadInProgress;
         }
     }

@@ -9,7 +9,8 @@ namespace Milena.Broker.Transactions;
 public sealed class ListTransactionsHandler(TransactionRouting routing) : ApiHandler<ListTransactionsRequest>(
     ApiKey.ListTransactions, new(0, 2), [new(Operation.Describe, ResourceType.TransactionalId)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListTransactionsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, ListTransactionsRequest request)
     {
         var response = new ListTransactionsResponse();
         if (!context.AllowsOnAny(Operation.Describe, ResourceType.TransactionalId))
@@ -38,22 +39,27 @@ public sealed class ListTransactionsHandler(TransactionRouting routing) : ApiHan
         }
 
         response.TransactionStates.RemoveAll(
-            transaction => !context.WouldAllow(Operation.Describe, Resource.TransactionalId(transaction.TransactionalId)));
+            transaction =>
+                !context.WouldAllow(Operation.Describe, Resource.TransactionalId(transaction.TransactionalId)));
         return response;
     }
 }
 
 /// <summary>Describes transactional ids and what they have open.</summary>
 public sealed class DescribeTransactionsHandler(TransactionRouting routing) : ApiHandler<DescribeTransactionsRequest>(
-    ApiKey.DescribeTransactions, new(0, 0), [new(Operation.Describe, ResourceType.TransactionalId), new(Operation.Describe, ResourceType.Topic)])
+    ApiKey.DescribeTransactions,
+    new(0, 0),
+    [new(Operation.Describe, ResourceType.TransactionalId), new(Operation.Describe, ResourceType.Topic)])
 {
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeTransactionsRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeTransactionsRequest request)
     {
         var states = await Task.WhenAll(request.TransactionalIds.Select(id => DescribeTransactionAsync(context, id)));
         return new DescribeTransactionsResponse { TransactionStates = [.. states] };
     }
 
-    private async Task<DescribeTransactionsResponse.TransactionStateStruct> DescribeTransactionAsync(RequestContext context, string id)
+    private async Task<DescribeTransactionsResponse.TransactionStateStruct> DescribeTransactionAsync(
+        RequestContext context, string id)
     {
         var error = context.Check(Operation.Describe, Resource.TransactionalId(id));
         if (error != ErrorCode.None)
@@ -61,7 +67,8 @@ public sealed class DescribeTransactionsHandler(TransactionRouting routing) : Ap
             return new() { TransactionalId = id, ErrorCode = error };
         }
 
-        var result = await routing.RequestAsync(id, new DescribeTransactionsRequest { TransactionalIds = [id] }, context.ApiVersion);
+        var result = await routing.RequestAsync(
+            id, new DescribeTransactionsRequest { TransactionalIds = [id] }, context.ApiVersion);
         if (result.Response is not DescribeTransactionsResponse response)
         {
             return new() { TransactionalId = id, ErrorCode = result.Error };
@@ -77,17 +84,20 @@ public sealed class DescribeTransactionsHandler(TransactionRouting routing) : Ap
 public sealed class DescribeProducersHandler(BrokerContext broker) : ApiHandler<DescribeProducersRequest>(
     ApiKey.DescribeProducers, new(0, 0), [new(Operation.Read, ResourceType.Topic)])
 {
-    protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeProducersRequest request) =>
+    protected override ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, DescribeProducersRequest request) =>
         ResponseTo(new DescribeProducersResponse
         {
             Topics = request.Topics.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
             {
                 Name = topic.Name,
-                Partitions = topic.PartitionIndexes.ConvertAll(partition => DescribePartition(context, new TopicPartition(topic.Name, partition))),
+                Partitions = topic.PartitionIndexes.ConvertAll(
+                    partition => DescribePartition(context, new TopicPartition(topic.Name, partition))),
             }),
         });
 
-    private DescribeProducersResponse.PartitionResponse DescribePartition(RequestContext context, TopicPartition partition)
+    private DescribeProducersResponse.PartitionResponse DescribePartition(
+        RequestContext context, TopicPartition partition)
     {
         var error = context.Check(Operation.Read, Resource.Topic(partition.Topic));
         if (error != ErrorCode.None)

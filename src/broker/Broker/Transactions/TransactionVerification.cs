@@ -7,10 +7,13 @@ using Milena.Replication;
 
 namespace Milena.Broker.Transactions;
 
-/// <summary>Ensures that a partition accepts a transaction's records only if the transaction coordinator knows of the partition (KIP-890).</summary>
+/// <summary>
+/// Ensures that a partition accepts a transaction's records only if the transaction coordinator knows of the partition
+/// (KIP-890).
+/// </summary>
 /// <remarks>
-/// Otherwise no marker would ever come, and read_committed consumers would wait forever. For clients of transaction protocol version 2 the broker
-/// adds the partition; for other clients it verifies that they added it.
+/// Otherwise no marker would ever come, and read_committed consumers would wait forever. For clients of transaction
+/// protocol version 2 the broker adds the partition; for other clients it verifies that they added it.
 /// </remarks>
 public sealed class TransactionVerification(
     BrokerContext broker, TransactionRouting routing, BrokerRequests requests, TopicAutoCreation autoCreation)
@@ -31,15 +34,22 @@ public sealed class TransactionVerification(
     private const string VerificationSetting = "transaction.partition.verification.enable";
 
     /// <summary>Producers whose first batch of a transaction may not be in the log yet.</summary>
-    private readonly ConcurrentDictionary<(Replica Replica, long ProducerId), (short Epoch, long Entry)> _verified = new();
+    private readonly ConcurrentDictionary<(Replica Replica, long ProducerId), (short Epoch, long Entry)> _verified =
+        new();
 
     /// <summary>
-    /// Whether the broker verifies the partitions that clients should have added (<c>transaction.partition.verification.enable</c>).
+    /// Whether the broker verifies the partitions that clients should have added
+    /// (<c>transaction.partition.verification.enable</c>).
     /// </summary>
     private bool IsVerificationEnabled =>
-        bool.Parse(ConfigResolver.DynamicValue(broker.Image, broker.BrokerId, VerificationSetting) ?? broker.Settings.GetString(VerificationSetting));
+        bool.Parse(
+            ConfigResolver.DynamicValue(broker.Image, broker.BrokerId, VerificationSetting)
+                ?? broker.Settings.GetString(VerificationSetting));
 
-    /// <summary>The entry value with which the log may append a transactional batch; null if the coordinator must be asked first.</summary>
+    /// <summary>
+    /// The entry value with which the log may append a transactional batch; null if the coordinator must be asked
+    /// first.
+    /// </summary>
     /// <param name="produceVersion">The version of the Produce request.</param>
     public long? Find(Replica replica, in RecordBatchHeader header, short produceVersion)
     {
@@ -67,20 +77,28 @@ public sealed class TransactionVerification(
 
     /// <summary>Asks the coordinator about a batch for which <see cref="Find"/> knows nothing.</summary>
     /// <returns>
-    /// None if the partition is in the transaction, which <see cref="Find"/> reports from then on. Otherwise the error for the client.
+    /// None if the partition is in the transaction, which <see cref="Find"/> reports from then on. Otherwise the error
+    /// for the client.
     /// </returns>
     public async Task<(ErrorCode Error, string? Message)> VerifyAsync(
-        string transactionalId, Replica replica, TransactionalProducer producer, short produceVersion, CancellationToken cancellation)
+        string transactionalId,
+        Replica replica,
+        TransactionalProducer producer,
+        short produceVersion,
+        CancellationToken cancellation)
     {
         while (true)
         {
-            // The previous transaction's marker may arrive while the coordinator is asked, and this transaction's marker after it has responded. The
-            // response applies to the log's next transaction only if no marker arrived in between; otherwise ask again.
+            // The previous transaction's marker may arrive while the coordinator is asked, and this transaction's
+            // marker after it has responded. The response applies to the log's next transaction only if no marker
+            // arrived in between; otherwise ask again.
             var (_, entry) = replica.Log.TransactionOf(producer.Id, producer.Epoch);
-            var error = await VerifyAsync(transactionalId, replica.TopicPartition, producer, produceVersion >= ImplicitAddVersion, cancellation);
+            var error = await VerifyAsync(
+                transactionalId, replica.TopicPartition, producer, produceVersion >= ImplicitAddVersion, cancellation);
             if (error != ErrorCode.None)
             {
-                return (ToProduceError(error, produceVersion), $"The partition is not in the producer's transaction: {error}.");
+                return (ToProduceError(error, produceVersion),
+                    $"The partition is not in the producer's transaction: {error}.");
             }
 
             if (replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry == entry)
@@ -94,7 +112,11 @@ public sealed class TransactionVerification(
     /// <summary>Adds a partition to a transaction, or verifies that it is in it.</summary>
     /// <returns>The coordinator's response, or <see cref="ErrorCode.CoordinatorNotAvailable"/>.</returns>
     public async Task<ErrorCode> VerifyAsync(
-        string transactionalId, TopicPartition partition, TransactionalProducer producer, bool adds, CancellationToken cancellation)
+        string transactionalId,
+        TopicPartition partition,
+        TransactionalProducer producer,
+        bool adds,
+        CancellationToken cancellation)
     {
         if (!adds && !IsVerificationEnabled)
         {
@@ -116,7 +138,8 @@ public sealed class TransactionVerification(
             ],
         };
 
-        // A producer that comes from another cluster looks for no coordinator here. Without one to reject its id, it would retry until its timeout.
+        // A producer that comes from another cluster looks for no coordinator here. Without one to reject its id, it
+        // would retry until its timeout.
         if (routing.PartitionOf(transactionalId) is null)
         {
             await autoCreation.CreateAsync([TopicNames.TransactionState]);
@@ -156,8 +179,9 @@ public sealed class TransactionVerification(
     }
 
     /// <summary>Whether the error is transient, so that the client may retry.</summary>
-    public static bool MayPass(ErrorCode error) => error is ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
-        or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator;
+    public static bool MayPass(ErrorCode error) =>
+        error is ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
+            or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator;
 
     private static ErrorCode ToProduceError(ErrorCode error, short produceVersion)
     {

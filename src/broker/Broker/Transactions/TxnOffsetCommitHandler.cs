@@ -8,19 +8,27 @@ using Milena.Security;
 namespace Milena.Broker.Transactions;
 
 /// <summary>Commits a group's offsets as a part of a transaction: they count when it is committed.</summary>
-public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting groups, TransactionVerification transactions)
+public sealed class TxnOffsetCommitHandler(
+    BrokerContext broker, GroupRouting groups, TransactionVerification transactions)
     : ApiHandler<TxnOffsetCommitRequest>(
         ApiKey.TxnOffsetCommit,
         new(0, 5),
-        [new(Operation.Write, ResourceType.TransactionalId), new(Operation.Read, ResourceType.Group), new(Operation.Read, ResourceType.Topic)])
+        [
+            new(Operation.Write, ResourceType.TransactionalId),
+            new(Operation.Read, ResourceType.Group),
+            new(Operation.Read, ResourceType.Topic),
+        ])
 {
     /// <summary>From this version on clients know that a transaction may have to be aborted.</summary>
     private const short AbortableVersion = 4;
 
-    /// <summary>From this version on the broker adds the partition of the offsets topic to the transaction (KIP-890).</summary>
+    /// <summary>
+    /// From this version on the broker adds the partition of the offsets topic to the transaction (KIP-890).
+    /// </summary>
     private const short ImplicitAddVersion = 5;
 
-    protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TxnOffsetCommitRequest request)
+    protected override async ValueTask<IResponseMessage?> HandleAsync(
+        RequestContext context, TxnOffsetCommitRequest request)
     {
         var error = context.Check(Operation.Write, Resource.TransactionalId(request.TransactionalId));
         if (error == ErrorCode.None)
@@ -58,7 +66,11 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         {
             var topicImage = broker.Image.FindTopic(topic.Name);
             var error = context.Check(Operation.Read, Resource.Topic(topic.Name));
-            var commitTopic = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = topicImage?.Id ?? Guid.Empty };
+            var commitTopic = new OffsetCommitRequest.OffsetCommitRequestTopic
+            {
+                Name = topic.Name,
+                TopicId = topicImage?.Id ?? Guid.Empty,
+            };
             // The result of the commit replaces this error for each partition that is forwarded.
             var defaultError = error != ErrorCode.None ? error : ErrorCode.UnknownTopicOrPartition;
             foreach (var partition in topic.Partitions)
@@ -133,20 +145,24 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         }
     }
 
-    /// <returns>None and the <see cref="CoordinatorRequest.Entry"/> for the group coordinator, or the error for the client.</returns>
+    /// <returns>
+    /// None and the <see cref="CoordinatorRequest.Entry"/> for the group coordinator, or the error for the client.
+    /// </returns>
     private async Task<(ErrorCode Error, long? Entry)> VerifyTransactionAsync(
         RequestContext context, TxnOffsetCommitRequest request, TransactionalProducer producer)
     {
-        if (groups.PartitionOf(request.GroupId) is not { } partition || broker.Replicas.Find(partition) is not { } replica)
+        if (groups.PartitionOf(request.GroupId) is not { } partition
+            || broker.Replicas.Find(partition) is not { } replica)
         {
             return (ErrorCode.NotCoordinator, null);
         }
 
-        // Read the entry before asking the coordinator, because the transaction may end meanwhile. Versions in which the broker adds partitions need
-        // no entry: each transaction has its own epoch.
+        // Read the entry before asking the coordinator, because the transaction may end meanwhile. Versions in which
+        // the broker adds partitions need no entry: each transaction has its own epoch.
         var addsPartition = context.ApiVersion >= ImplicitAddVersion;
         long? entry = addsPartition ? null : replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry;
-        var error = await transactions.VerifyAsync(request.TransactionalId, partition, producer, addsPartition, context.Connection.Closed);
+        var error = await transactions.VerifyAsync(
+            request.TransactionalId, partition, producer, addsPartition, context.Connection.Closed);
         return (ToClientError(error, context.ApiVersion), entry);
     }
 
@@ -165,16 +181,18 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         };
     }
 
-    private static TxnOffsetCommitResponse BuildResponse(TxnOffsetCommitRequest request, Func<string, int, ErrorCode> errorOf) => new()
-    {
-        Topics = request.Topics.ConvertAll(topic => new TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic
+    private static TxnOffsetCommitResponse BuildResponse(
+        TxnOffsetCommitRequest request, Func<string, int, ErrorCode> errorOf) => new()
         {
-            Name = topic.Name,
-            Partitions = topic.Partitions.ConvertAll(partition => new TxnOffsetCommitResponse.TxnOffsetCommitResponsePartition
+            Topics = request.Topics.ConvertAll(topic => new TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic
             {
-                PartitionIndex = partition.PartitionIndex,
-                ErrorCode = errorOf(topic.Name, partition.PartitionIndex),
+                Name = topic.Name,
+                Partitions = topic.Partitions.ConvertAll(
+                    partition => new TxnOffsetCommitResponse.TxnOffsetCommitResponsePartition
+                    {
+                        PartitionIndex = partition.PartitionIndex,
+                        ErrorCode = errorOf(topic.Name, partition.PartitionIndex),
+                    }),
             }),
-        }),
-    };
+        };
 }

@@ -22,7 +22,9 @@ public readonly record struct BoundedSetting(int Default, int Min, int Max)
         return this with { Default = int.Parse(text, CultureInfo.InvariantCulture) };
     }
 
-    /// <summary>The value that <c>kafka-configs</c> has set for the group, clamped to the bounds, which may have changed since.</summary>
+    /// <summary>
+    /// The value that <c>kafka-configs</c> has set for the group, clamped to the bounds, which may have changed since.
+    /// </summary>
     public int Of(string name, string groupId, MetadataImage cluster)
     {
         var groupConfig = cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId));
@@ -36,5 +38,6 @@ public readonly record struct BoundedSetting(int Default, int Min, int Max)
     }
 
     /// <summary>As <see cref="Of"/>, for a setting in milliseconds.</summary>
-    public TimeSpan TimeOf(string name, string groupId, MetadataImage cluster) => TimeSpan.FromMilliseconds(Of(name, groupId, cluster));
+    public TimeSpan TimeOf(string name, string groupId, MetadataImage cluster) =>
+        TimeSpan.FromMilliseconds(Of(name, groupId, cluster));
 }

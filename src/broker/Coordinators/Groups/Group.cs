@@ -17,13 +17,16 @@ internal abstract class Group(string id)
     /// <summary>The state in the last <see cref="GroupStateChanged"/>.</summary>
     public GroupState PublishedState { get; set; } = GroupState.Empty;
 
-    /// <summary>The protocol that the members use with each other or with the coordinator; null until a member joins.</summary>
+    /// <summary>
+    /// The protocol that the members use with each other or with the coordinator; null until a member joins.
+    /// </summary>
     public string? ProtocolType { get; set; }
 
     public StoredGroupOffsets Offsets { get; private set; } = new();
 
     /// <summary>
-    /// When the group became empty, in UTC milliseconds since 1970, if offset retention counts from then. Null if retention counts from each commit.
+    /// When the group became empty, in UTC milliseconds since 1970, if offset retention counts from then. Null if
+    /// retention counts from each commit.
     /// </summary>
     public virtual long? EmptySinceMs => null;
 
@@ -55,18 +58,23 @@ internal abstract class Group(string id)
     }
 
     /// <summary>Called before each attempt of an administrator to delete the group.</summary>
-    /// <returns>False while state on other coordinators must be deleted first. That work has then been started.</returns>
+    /// <returns>
+    /// False while state on other coordinators must be deleted first. That work has then been started.
+    /// </returns>
     public virtual bool IsReadyForDeletion(in Step step) => true;
 
-    /// <summary>The group is removed: appends the tombstones of its own records, and cancels its timers. Its offsets are gone already.</summary>
+    /// <summary>
+    /// The group is removed: appends the tombstones of its own records, and cancels its timers. Its offsets are gone
+    /// already.
+    /// </summary>
     public abstract void Remove(in Step step);
 
     /// <summary>The recorded state of the group, without its offsets.</summary>
     public abstract GroupSnapshot Snapshot();
 
     /// <summary>
-    /// Takes over the offsets of the group that this one replaces, after a new record or a change of kind. Offsets have their own records, so they
-    /// stay.
+    /// Takes over the offsets of the group that this one replaces, after a new record or a change of kind. Offsets have
+    /// their own records, so they stay.
     /// </summary>
     public void TakeOffsets(Group former) => Offsets = former.Offsets;
 }

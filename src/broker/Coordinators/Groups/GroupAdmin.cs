@@ -52,9 +52,9 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
     }
 
     /// <returns>
-    /// <see cref="ErrorCode.CoordinatorLoadInProgress"/>, which clients retry, if the group has more offsets than one batch can remove: each attempt
-    /// removes as many as fit. The same error is returned while the group's share states are being deleted. If they stayed, a new group of the same
-    /// name would start where this one ended.
+    /// <see cref="ErrorCode.CoordinatorLoadInProgress"/>, which clients retry, if the group has more offsets than one
+    /// batch can remove: each attempt removes as many as fit. The same error is returned while the group's share states
+    /// are being deleted. If they stayed, a new group of the same name would start where this one ended.
     /// </returns>
     private ErrorCode DeleteGroup(string groupId, ref long remainingBytes, in Step step)
     {
@@ -63,7 +63,8 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
             return ErrorCode.GroupIdNotFound;
         }
 
-        // A timer may fire milliseconds late. A client that has waited for exactly the session timeout must find the member gone.
+        // A timer may fire milliseconds late. A client that has waited for exactly the session timeout must find the
+        // member gone.
         var now = step.Now;
         if (group is ClassicGroup { Members.Count: > 0 } classic
             && classic.Members.All(member => !member.IsAwaitingResponse && member.Deadline <= now))
@@ -87,7 +88,8 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
             return ErrorCode.CoordinatorLoadInProgress;
         }
 
-        // The group's own tombstone alone would not do: once it is compacted away, the offsets would bring the group back.
+        // The group's own tombstone alone would not do: once it is compacted away, the offsets would bring the group
+        // back.
         DeleteOffsets(group, ref remainingBytes, step);
         remainingBytes -= OffsetRecords.MaxBytesOfTombstone(groupId, topic: "");
         if (!group.Offsets.IsEmpty || groups.InTransactions.HasAny(groupId) || remainingBytes < 0)

@@ -10,12 +10,15 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups;
 
-/// <summary>The groups of one partition of <c>__consumer_offsets</c>, of all kinds, and their committed offsets.</summary>
+/// <summary>
+/// The groups of one partition of <c>__consumer_offsets</c>, of all kinds, and their committed offsets.
+/// </summary>
 /// <remarks>
-/// State changes when a request is handled, before its records are committed; the response waits for the commit. If an append fails, the runtime
-/// therefore drops the instance, serves parked requests (<see cref="Unload"/>) and replays the log into a new instance. State between two
-/// generations (rejoined members, issued member ids) is not recorded: after a change of leader, a group is back in its last recorded generation, and
-/// its members learn that from their heartbeats.
+/// State changes when a request is handled, before its records are committed; the response waits for the commit. If an
+/// append fails, the runtime therefore drops the instance, serves parked requests (<see cref="Unload"/>) and replays
+/// the log into a new instance. State between two generations (rejoined members, issued member ids) is not recorded:
+/// after a change of leader, a group is back in its last recorded generation, and its members learn that from their
+/// heartbeats.
 /// </remarks>
 public sealed class GroupCoordinator : ICoordinator
 {
@@ -46,7 +49,8 @@ public sealed class GroupCoordinator : ICoordinator
             new ClassicGroups(settings, _groups, newGuid),
             _shareGroups,
         ];
-        _kindsByKey = _kinds.SelectMany(kind => kind.KeyTypes.Select(key => (key, kind))).ToDictionary(pair => pair.key, pair => pair.kind);
+        _kindsByKey = _kinds.SelectMany(kind => kind.KeyTypes.Select(key => (key, kind)))
+            .ToDictionary(pair => pair.key, pair => pair.kind);
         _offsetReplay = new OffsetReplay(_groups);
         _offsetCommits = new OffsetCommits(settings, _groups);
         _offsetFetcher = new OffsetFetcher(_groups);
@@ -63,9 +67,13 @@ public sealed class GroupCoordinator : ICoordinator
 
     public int GroupCount => _groups.All.Count;
 
-    /// <summary>The partition of the offsets topic for a group: the absolute value of Java's string hash, modulo the partition count.</summary>
+    /// <summary>
+    /// The partition of the offsets topic for a group: the absolute value of Java's string hash, modulo the partition
+    /// count.
+    /// </summary>
     /// <remarks>
-    /// This differs from record keys, whose hash has its sign bit cleared. The smallest integer has no absolute value and counts as 0.
+    /// This differs from record keys, whose hash has its sign bit cleared. The smallest integer has no absolute value
+    /// and counts as 0.
     /// </remarks>
     public static int PartitionFor(string groupId, int partitionCount)
     {
@@ -104,7 +112,8 @@ public sealed class GroupCoordinator : ICoordinator
         }
     }
 
-    public void ReplayInTransaction(TransactionalProducer producer, byte[] key, byte[]? value, DateTimeOffset recordTime)
+    public void ReplayInTransaction(
+        TransactionalProducer producer, byte[] key, byte[]? value, DateTimeOffset recordTime)
     {
         var isOffset = RecordPrefix.TrySplit(key, out var keyType, out var keyBody) && keyType == OffsetRecords.KeyType;
         if (!isOffset || !_offsetReplay.TryReplayInTransaction(producer, keyBody, value))
@@ -174,7 +183,8 @@ public sealed class GroupCoordinator : ICoordinator
             }
         }
 
-        throw new ArgumentException($"{request.Request.GetType().Name} is no affair of the group coordinator.", nameof(request));
+        throw new ArgumentException(
+            $"{request.Request.GetType().Name} is no affair of the group coordinator.", nameof(request));
     }
 
     public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects)
@@ -203,11 +213,15 @@ public sealed class GroupCoordinator : ICoordinator
     }
 
     /// <summary>Handles the end of a call that a share group made to the share coordinators.</summary>
-    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => _shareGroups.CompleteStateCall((ShareStateCall)call, CreateStep(now, effects));
+    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) =>
+        _shareGroups.CompleteStateCall((ShareStateCall)call, CreateStep(now, effects));
 
-    /// <summary>Removes the offsets of deleted topics. If there are many, timers continue the work in later steps.</summary>
+    /// <summary>
+    /// Removes the offsets of deleted topics. If there are many, timers continue the work in later steps.
+    /// </summary>
     /// <returns>How many offsets were removed in this step.</returns>
-    public int TopicsDeleted(IReadOnlyCollection<DeletedTopic> topics, DateTimeOffset now, CoordinatorEffects effects) =>
+    public int TopicsDeleted(
+        IReadOnlyCollection<DeletedTopic> topics, DateTimeOffset now, CoordinatorEffects effects) =>
         _expiry.PurgeDeletedTopics(topics, CreateStep(now, effects));
 
     /// <inheritdoc cref="TopicsDeleted(IReadOnlyCollection{DeletedTopic}, DateTimeOffset, CoordinatorEffects)"/>
@@ -215,7 +229,8 @@ public sealed class GroupCoordinator : ICoordinator
         TopicsDeleted([.. names.Select(name => new DeletedTopic(name))], now, effects);
 
     /// <summary>
-    /// Called when this node no longer leads the partition. Fails the requests that wait for a rebalance. The instance is not used again.
+    /// Called when this node no longer leads the partition. Fails the requests that wait for a rebalance. The instance
+    /// is not used again.
     /// </summary>
     public void Unload(DateTimeOffset now, CoordinatorEffects effects)
     {
@@ -265,12 +280,15 @@ public sealed class GroupCoordinator : ICoordinator
         }
     }
 
-    private Step CreateStep(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, _cluster(), effects);
+    private Step CreateStep(DateTimeOffset now, CoordinatorEffects effects) =>
+        new(_monotonicTime ?? now, now, _cluster(), effects);
 
     /// <summary>
-    /// Writes the marker of a transaction that has committed offsets in this partition. The offsets now take effect or are discarded.
+    /// Writes the marker of a transaction that has committed offsets in this partition. The offsets now take effect or
+    /// are discarded.
     /// </summary>
-    private void EndTransaction(in CoordinatorRequest request, WriteTxnMarkersRequest.WritableTxnMarker end, in Step step)
+    private void EndTransaction(
+        in CoordinatorRequest request, WriteTxnMarkersRequest.WritableTxnMarker end, in Step step)
     {
         var producer = new TransactionalProducer(end.ProducerId, end.ProducerEpoch);
         var error = _groups.InTransactions.CheckEnd(producer, end.CoordinatorEpoch, end.TransactionVersion);
@@ -285,7 +303,10 @@ public sealed class GroupCoordinator : ICoordinator
 
         step.Effects.Reply(request.ReplyTo, new WriteTxnMarkersResponse
         {
-            Markers = [new() { ProducerId = end.ProducerId, Topics = [new() { Partitions = [new() { ErrorCode = error }] }] }],
+            Markers =
+            [
+                new() { ProducerId = end.ProducerId, Topics = [new() { Partitions = [new() { ErrorCode = error }] }] },
+            ],
         });
     }
 }

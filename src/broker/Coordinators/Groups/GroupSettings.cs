@@ -16,7 +16,10 @@ public sealed record GroupSettings
     /// <summary><c>group.max.session.timeout.ms</c></summary>
     public TimeSpan MaxSessionTimeout { get; init; } = TimeSpan.FromMilliseconds(1_800_000);
 
-    /// <summary><c>group.initial.rebalance.delay.ms</c>: how long an empty group waits for more members before its first rebalance.</summary>
+    /// <summary>
+    /// <c>group.initial.rebalance.delay.ms</c>: how long an empty group waits for more members before its first
+    /// rebalance.
+    /// </summary>
     public TimeSpan InitialRebalanceDelay { get; init; } = TimeSpan.FromMilliseconds(3_000);
 
     /// <summary><c>group.max.size</c>, in members.</summary>
@@ -32,8 +35,8 @@ public sealed record GroupSettings
     public TimeSpan OffsetsRetentionCheckInterval { get; init; } = TimeSpan.FromMilliseconds(600_000);
 
     /// <summary>
-    /// The most that one batch of the offsets topic may hold, in bytes: its <c>max.message.bytes</c>. A commit that would be larger is refused
-    /// before it changes the state.
+    /// The most that one batch of the offsets topic may hold, in bytes: its <c>max.message.bytes</c>. A commit that
+    /// would be larger is refused before it changes the state.
     /// </summary>
     public int MaxBatchBytes { get; init; } = 1_048_588;
 
@@ -62,7 +65,8 @@ public sealed record GroupSettings
     };
 
     /// <summary>Whether <c>group.coordinator.rebalance.protocols</c> names a protocol.</summary>
-    internal static bool IsProtocolEnabled(StaticSettings settings, string protocol) => settings.GetString("group.coordinator.rebalance.protocols")
-        .Split(',', StringSplitOptions.TrimEntries)
-        .Contains(protocol, StringComparer.OrdinalIgnoreCase);
+    internal static bool IsProtocolEnabled(StaticSettings settings, string protocol) =>
+        settings.GetString("group.coordinator.rebalance.protocols")
+            .Split(',', StringSplitOptions.TrimEntries)
+            .Contains(protocol, StringComparer.OrdinalIgnoreCase);
 }

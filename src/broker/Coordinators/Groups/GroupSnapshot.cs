@@ -3,12 +3,14 @@ using Milena.Coordinators.Groups.Offsets;
 
 namespace Milena.Coordinators.Groups;
 
-/// <summary>The recorded state of one group, for comparison: two coordinators of the same log must have equal snapshots.</summary>
+/// <summary>
+/// The recorded state of one group, for comparison: two coordinators of the same log must have equal snapshots.
+/// </summary>
 /// <param name="Members">The recorded state of the members, one per line, in order of id.</param>
 /// <param name="Offsets">One offset per line, in order of topic and partition.</param>
 /// <remarks>
-/// <see cref="Generation"/> is the epoch of a group whose partitions the coordinator assigns. A group in the middle of a rebalance has state that is
-/// not in the log, and shows it; it must not be compared.
+/// <see cref="Generation"/> is the epoch of a group whose partitions the coordinator assigns. A group in the middle of
+/// a rebalance has state that is not in the log, and shows it; it must not be compared.
 /// </remarks>
 public sealed record GroupSnapshot(
     string GroupId,

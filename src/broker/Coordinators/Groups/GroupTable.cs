@@ -28,7 +28,9 @@ internal sealed class GroupTable
     public string GetNotFoundMessage(string groupId, string kind) =>
         _groups.ContainsKey(groupId) ? $"Group {groupId} is not a {kind} group." : $"Group {groupId} not found.";
 
-    /// <summary>Adds a group. If another group has the same id, the new group replaces it and takes over its offsets.</summary>
+    /// <summary>
+    /// Adds a group. If another group has the same id, the new group replaces it and takes over its offsets.
+    /// </summary>
     public void Set(Group group)
     {
         if (_groups.TryGetValue(group.Id, out var former) && !ReferenceEquals(former, group))
@@ -51,7 +53,10 @@ internal sealed class GroupTable
         return group;
     }
 
-    /// <summary>Removes a group of the given kind. Its remaining offsets are kept for the group of another kind that replaces it.</summary>
+    /// <summary>
+    /// Removes a group of the given kind. Its remaining offsets are kept for the group of another kind that replaces
+    /// it.
+    /// </summary>
     public void RemoveKeepingOffsets<TGroup>(string groupId)
         where TGroup : Group
     {

@@ -4,8 +4,8 @@ namespace Milena.Coordinators.Groups;
 
 /// <summary>One kind of group on a coordinator: the requests of its members, its records and its timers.</summary>
 /// <remarks>
-/// The coordinator offers a request to each kind in order. A kind declines requests for groups of other kinds. State changes when a request is
-/// handled; replaying the appended records must give the same state.
+/// The coordinator offers a request to each kind in order. A kind declines requests for groups of other kinds. State
+/// changes when a request is handled; replaying the appended records must give the same state.
 /// </remarks>
 internal interface IGroupKind
 {

@@ -1,6 +1,8 @@
 namespace Milena.Coordinators.Groups;
 
-/// <summary>A member's progress toward its target assignment. The numbers are those of Kafka's records of consumer groups.</summary>
+/// <summary>
+/// A member's progress toward its target assignment. The numbers are those of Kafka's records of consumer groups.
+/// </summary>
 internal enum MemberState : sbyte
 {
     /// <summary>The member has its share of the assignment that its epoch names.</summary>

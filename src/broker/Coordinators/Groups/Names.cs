@@ -6,8 +6,8 @@ namespace Milena.Coordinators.Groups;
 internal static class Names
 {
     /// <summary>
-    /// The limit in UTF-8 bytes. Records and responses hold names as strings with a 15-bit length, and a member id is a name followed by a UUID. The
-    /// compact strings of newer requests could be longer.
+    /// The limit in UTF-8 bytes. Records and responses hold names as strings with a 15-bit length, and a member id is a
+    /// name followed by a UUID. The compact strings of newer requests could be longer.
     /// </summary>
     public const int MaxBytes = 32_000;
 

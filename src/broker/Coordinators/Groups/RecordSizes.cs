@@ -5,10 +5,16 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups;
 
-/// <summary>Upper bounds of what records take in a batch: a step whose batch would be too large is refused before it changes the state.</summary>
+/// <summary>
+/// Upper bounds of what records take in a batch: a step whose batch would be too large is refused before it changes the
+/// state.
+/// </summary>
 internal static class RecordSizes
 {
-    /// <summary>The bytes of a record apart from its strings and byte arrays. The value is generous, because it must be an upper bound.</summary>
+    /// <summary>
+    /// The bytes of a record apart from its strings and byte arrays. The value is generous, because it must be an upper
+    /// bound.
+    /// </summary>
     public const int Fixed = 96;
 
     public static long OfText(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);

@@ -7,7 +7,8 @@ namespace Milena.Coordinators.Groups;
 /// <param name="Now">Monotonic, for deadlines in memory.</param>
 /// <param name="WallTime">For timestamps that are stored.</param>
 /// <param name="Cluster">The metadata image, for topics and group settings.</param>
-internal readonly record struct Step(DateTimeOffset Now, DateTimeOffset WallTime, MetadataImage Cluster, CoordinatorEffects Effects)
+internal readonly record struct Step(
+    DateTimeOffset Now, DateTimeOffset WallTime, MetadataImage Cluster, CoordinatorEffects Effects)
 {
     public long WallTimeMs => WallTime.ToUnixTimeMilliseconds();
 }
@@ -15,7 +16,9 @@ internal readonly record struct Step(DateTimeOffset Now, DateTimeOffset WallTime
 /// <summary>A request that is parked until the rebalance continues: its reply target and its version.</summary>
 internal sealed record ParkedRequest(object ReplyTo, short ApiVersion);
 
-/// <summary>The kinds of timers that groups set. Owner is the group id, Member the member id where there is one.</summary>
+/// <summary>
+/// The kinds of timers that groups set. Owner is the group id, Member the member id where there is one.
+/// </summary>
 internal static class TimerKinds
 {
     /// <summary>A member, or a member id that was handed out and not used yet, has been silent for too long.</summary>

@@ -5,10 +5,12 @@ using Milena.Replication;
 namespace Milena.Coordinators.Runtime;
 
 /// <summary>
-/// The requests that this broker makes to others for its coordinators and their clients. Connections are kept, and serve one request at a time.
+/// The requests that this broker makes to others for its coordinators and their clients. Connections are kept, and
+/// serve one request at a time.
 /// </summary>
 /// <remarks>
-/// Safe for several threads. A request that has to wait at the other broker does not hold up those behind it, unless there are very many.
+/// Safe for several threads. A request that has to wait at the other broker does not hold up those behind it, unless
+/// there are very many.
 /// </remarks>
 public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connector) : IAsyncDisposable
 {
@@ -21,16 +23,24 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
     {
         public SemaphoreSlim Slots { get; } = new(ConnectionsPerBroker);
 
-        /// <summary>The idle connections, most recently used first, so that a broker that is seldom asked needs few connections.</summary>
+        /// <summary>
+        /// The idle connections, most recently used first, so that a broker that is seldom asked needs few connections.
+        /// </summary>
         public ConcurrentStack<(ILeaderConnection Connection, long BrokerEpoch)> Idle { get; } = new();
     }
 
-    /// <summary>Whether an exception of <see cref="RequestAsync"/> means that no response came. The request may still have taken effect.</summary>
-    public static bool IsNoResponse(Exception exception) => exception is IOException or TimeoutException or InvalidDataException;
+    /// <summary>
+    /// Whether an exception of <see cref="RequestAsync"/> means that no response came. The request may still have taken
+    /// effect.
+    /// </summary>
+    public static bool IsNoResponse(Exception exception) =>
+        exception is IOException or TimeoutException or InvalidDataException;
 
     /// <exception cref="IOException">The broker cannot be reached.</exception>
     /// <exception cref="TimeoutException">It did not respond in time.</exception>
-    /// <exception cref="InvalidDataException">Its response cannot be read, or it does not know such requests.</exception>
+    /// <exception cref="InvalidDataException">
+    /// Its response cannot be read, or it does not know such requests.
+    /// </exception>
     public async Task<TResponse> RequestAsync<TResponse>(
         int broker, IRequestMessage<TResponse> request, TimeSpan timeout, CancellationToken cancellation)
         where TResponse : IResponseMessage
@@ -42,13 +52,15 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
         {
             var registration = replicas.BrokerOf(broker);
             var endPoint = registration?.EndPoint(replicas.Settings.ListenerName)
-                ?? throw new IOException($"Broker {broker} is not registered with a listener {replicas.Settings.ListenerName}.");
+                ?? throw new IOException(
+                    $"Broker {broker} is not registered with a listener {replicas.Settings.ListenerName}.");
             var connection = await TakeIdleConnectionAsync(peer, registration.Epoch).ConfigureAwait(false)
                 ?? await connector.ConnectAsync(broker, endPoint, timeout, cancellation).ConfigureAwait(false);
             var isReusable = false;
             try
             {
-                var response = await connection.RequestAsync<TResponse>(key, request, timeout, cancellation).ConfigureAwait(false);
+                var response =
+                    await connection.RequestAsync<TResponse>(key, request, timeout, cancellation).ConfigureAwait(false);
                 isReusable = true;
                 return response;
             }
@@ -83,8 +95,8 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
     }
 
     /// <summary>
-    /// Takes an idle connection of the broker's current registration. A restarted broker has closed the older connections, and may have a new
-    /// address.
+    /// Takes an idle connection of the broker's current registration. A restarted broker has closed the older
+    /// connections, and may have a new address.
     /// </summary>
     private static async Task<ILeaderConnection?> TakeIdleConnectionAsync(Peer peer, long brokerEpoch)
     {

@@ -9,11 +9,13 @@ using Milena.Storage;
 namespace Milena.Coordinators.Runtime;
 
 /// <summary>
-/// Runs one coordinator while this broker leads its partition: replays the log, then feeds it requests and timers, and appends its records.
+/// Runs one coordinator while this broker leads its partition: replays the log, then feeds it requests and timers, and
+/// appends its records.
 /// </summary>
 /// <remarks>
-/// Responses are sent when the records they depend on are committed. If an append fails, the actor drops the state machine, fails all waiting
-/// requests and replays the log into a new one. It does the same if a step throws, because the step may have left the state half changed.
+/// Responses are sent when the records they depend on are committed. If an append fails, the actor drops the state
+/// machine, fails all waiting requests and replays the log into a new one. It does the same if a step throws, because
+/// the step may have left the state half changed.
 /// </remarks>
 public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 {
@@ -24,7 +26,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>Something that happens to the state and asks for no response, such as the deletion of topics.</summary>
-    public sealed record Apply(Action<ICoordinator, DateTimeOffset, CoordinatorEffects> Change) : INoSerializationVerificationNeeded;
+    public sealed record Apply(Action<ICoordinator, DateTimeOffset, CoordinatorEffects> Change)
+        : INoSerializationVerificationNeeded;
 
     private sealed record Load : INoSerializationVerificationNeeded;
 
@@ -34,26 +37,32 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private sealed record LoadFailed(Exception Cause) : INoSerializationVerificationNeeded;
 
     /// <param name="Failure">Null if the call has succeeded.</param>
-    private sealed record CallEnded(object Call, Exception? Failure, int Generation) : INoSerializationVerificationNeeded;
+    private sealed record CallEnded(object Call, Exception? Failure, int Generation)
+        : INoSerializationVerificationNeeded;
 
     /// <summary>The requests that were in the mailbox with the first gathered commit have been handled.</summary>
     private sealed record GatheringEnded : INoSerializationVerificationNeeded;
 
-    private sealed record Appended(long FirstStep, long LastStep, AppendOutcome Outcome, int Generation) : INoSerializationVerificationNeeded;
+    private sealed record Appended(long FirstStep, long LastStep, AppendOutcome Outcome, int Generation)
+        : INoSerializationVerificationNeeded;
 
     /// <summary>The configuration that all coordinators of one kind share.</summary>
     /// <param name="Create">A new, empty state machine.</param>
     /// <param name="Codec">The compression of the batches that the coordinator writes.</param>
     /// <param name="Contact">The broker's contact with the controller.</param>
-    public sealed record Kind(string Topic, Func<ICoordinator> Create, CompressionCodec Codec, ControllerContact Contact, TimeProvider Time)
+    public sealed record Kind(
+        string Topic, Func<ICoordinator> Create, CompressionCodec Codec, ControllerContact Contact, TimeProvider Time)
     {
         private const int MaxReaders = 4;
 
-        /// <summary>Carries out the coordinators' calls outside of their partitions; null for a kind that makes no calls.</summary>
+        /// <summary>
+        /// Carries out the coordinators' calls outside of their partitions; null for a kind that makes no calls.
+        /// </summary>
         public ICoordinatorCalls? Calls { get; init; }
 
         /// <summary>
-        /// Threads for reading logs. After a failover many coordinators may wait for the disk at once, which must not block the shared thread pool.
+        /// Threads for reading logs. After a failover many coordinators may wait for the disk at once, which must not
+        /// block the shared thread pool.
         /// </summary>
         internal DiskThreads Readers { get; } = new("coordinator-log", MaxReaders);
     }
@@ -99,15 +108,18 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private CancellationTokenSource _callCancellation = new();
 
     /// <summary>
-    /// Numbers the state machines, so that an append or a call of an earlier one is not mistaken for a step of this one. The counter is static
-    /// because Akka keeps the mailbox of a restarted actor.
+    /// Numbers the state machines, so that an append or a call of an earlier one is not mistaken for a step of this
+    /// one. The counter is static because Akka keeps the mailbox of a restarted actor.
     /// </summary>
     private int _generation = Interlocked.Increment(ref _lastGeneration);
 
     /// <summary>The appends since the last load. The log must not get a step whose predecessor has failed.</summary>
     private AppendSeries _series = new();
 
-    /// <summary>Timers for the actor's own retries. They use real time, unlike the timers for records, whose clock a test may move.</summary>
+    /// <summary>
+    /// Timers for the actor's own retries. They use real time, unlike the timers for records, whose clock a test may
+    /// move.
+    /// </summary>
     public ITimerScheduler Timers { get; set; } = null!;
 
     public CoordinatorActor(Kind kind, Replica replica, int leaderEpoch, CoordinatorDirectory directory)
@@ -151,8 +163,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     /// <remarks>
-    /// Handles exceptions without Akka's restart, which would lose the deferred changes, and would repeat without a pause a step that fails after
-    /// each load.
+    /// Handles exceptions without Akka's restart, which would lose the deferred changes, and would repeat without a
+    /// pause a step that fails after each load.
     /// </remarks>
     protected override bool AroundReceive(Receive receive, object message)
     {
@@ -166,7 +178,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             OnException(e, message);
         }
 
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
+
         return isHandled;
     }
 
@@ -180,7 +196,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             State.Failed or State.Closed => _state != State.Closed,
             _ => false,
         };
-        if (Invariant.Enabled) Invariant.Check(isLegal, $"a coordinator may go from {_state} to {next}");
+        if (Invariant.Enabled)
+        {
+            Invariant.Check(isLegal, $"a coordinator may go from {_state} to {next}");
+        }
+
         _state = next;
     }
 
@@ -244,7 +264,10 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private void OnLoadFailed(LoadFailed failed)
     {
         _logger.Error(
-            failed.Cause, "{0}: the coordinator cannot read its log; it tries again in {1} s", _replica.TopicPartition, LoadBackoff.TotalSeconds);
+            failed.Cause,
+            "{0}: the coordinator cannot read its log; it tries again in {1} s",
+            _replica.TopicPartition,
+            LoadBackoff.TotalSeconds);
         if (_state == State.Loading)
         {
             TransitionTo(State.Failed);
@@ -259,8 +282,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         var reply = (CoordinatorReply)request.ReplyTo;
         if (_state != State.Active)
         {
-            // A leader that has lost contact with the quorum may never finish loading. NOT_COORDINATOR makes clients look for the next coordinator
-            // instead of waiting here.
+            // A leader that has lost contact with the quorum may never finish loading. NOT_COORDINATOR makes clients
+            // look for the next coordinator instead of waiting here.
             reply.Fail(_kind.Contact.IsLost ? ErrorCode.NotCoordinator : ErrorCode.CoordinatorLoadInProgress);
             return;
         }
@@ -278,8 +301,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Whether the transaction that was open at the entry has ended in this partition. A write now would become part of the producer's next
-    /// transaction, or wait for it.
+    /// Whether the transaction that was open at the entry has ended in this partition. A write now would become part of
+    /// the producer's next transaction, or wait for it.
     /// </summary>
     private bool HasTransactionEnded(TransactionalProducer producer, long entry) =>
         _pending.HasMarkerOf(producer.Id) || _replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry != entry;
@@ -312,10 +335,19 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <param name="mayShareBatch">True if the step's records are small, and may share a batch with those of other steps.</param>
-    private void RunStep(DateTimeOffset monotonicTime, Action<ICoordinator, DateTimeOffset, CoordinatorEffects> step, bool mayShareBatch = false)
+    /// <param name="mayShareBatch">
+    /// True if the step's records are small, and may share a batch with those of other steps.
+    /// </param>
+    private void RunStep(
+        DateTimeOffset monotonicTime,
+        Action<ICoordinator, DateTimeOffset, CoordinatorEffects> step,
+        bool mayShareBatch = false)
     {
-        if (Invariant.Enabled) Invariant.Check(_state == State.Active);
+        if (Invariant.Enabled)
+        {
+            Invariant.Check(_state == State.Active);
+        }
+
         _effects.Clear();
         var now = WallTime;
         _coordinator!.SetMonotonicTime(monotonicTime);
@@ -342,11 +374,16 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private void AppendStepAsOwnBatch()
     {
         // A marker is a batch of its own, so records beside it would be lost.
-        if (Invariant.Enabled) Invariant.Check(_effects is { Marker: null } or { Producer: not null, Records.Count: 0 });
+        if (Invariant.Enabled)
+        {
+            Invariant.Check(_effects is { Marker: null } or { Producer: not null, Records.Count: 0 });
+        }
+
         // The log must have the steps in the order in which they changed the state.
         AppendOpenBatch();
         var step = _pending.Add(_effects);
-        SendBatchToReplica(CoordinatorRecords.ToBatch(_effects, WallTime.ToUnixTimeMilliseconds(), _kind.Codec), step, step);
+        SendBatchToReplica(
+            CoordinatorRecords.ToBatch(_effects, WallTime.ToUnixTimeMilliseconds(), _kind.Codec), step, step);
     }
 
     private void AddStepToOpenBatch(DateTimeOffset now)
@@ -390,7 +427,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         WhenAppendedAsync(outcome, firstStep, lastStep, _generation).PipeTo(Self);
     }
 
-    private static async Task<Appended> WhenAppendedAsync(ValueTask<AppendOutcome> outcome, long firstStep, long lastStep, int generation) =>
+    private static async Task<Appended> WhenAppendedAsync(
+        ValueTask<AppendOutcome> outcome, long firstStep, long lastStep, int generation) =>
         new(firstStep, lastStep, await outcome.ConfigureAwait(false), generation);
 
     private void OnAppended(Appended appended)
@@ -408,9 +446,13 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             return;
         }
 
-        _logger.Warning("{0}: records could not be appended ({1}); the coordinator reads its log again", _replica.TopicPartition, error);
+        _logger.Warning(
+            "{0}: records could not be appended ({1}); the coordinator reads its log again",
+            _replica.TopicPartition,
+            error);
         var hasLostPartition = error is ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError;
-        UnloadStateMachine(State.Failed, hasLostPartition ? ErrorCode.NotCoordinator : ErrorCode.CoordinatorNotAvailable);
+        UnloadStateMachine(
+            State.Failed, hasLostPartition ? ErrorCode.NotCoordinator : ErrorCode.CoordinatorNotAvailable);
         StartLoading();
     }
 
@@ -449,7 +491,10 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             return;
         }
 
-        _logger.Error(ended.Failure, "{0}: what the coordinator asked for has failed; it reads its log again", _replica.TopicPartition);
+        _logger.Error(
+            ended.Failure,
+            "{0}: what the coordinator asked for has failed; it reads its log again",
+            _replica.TopicPartition);
         UnloadStateMachine(State.Failed, ErrorCode.CoordinatorNotAvailable);
         ScheduleLoad(LoadBackoff);
     }
@@ -458,8 +503,13 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         var request = (message as Serve)?.Request;
         var trigger = (request?.Request ?? message).GetType().Name;
-        _logger.Error(exception, "{0}: the coordinator has failed on {1}; it reads its log again", _replica.TopicPartition, trigger);
-        // Use an error that clients do not retry: each retry would take the coordinator away from all groups of the partition.
+        _logger.Error(
+            exception,
+            "{0}: the coordinator has failed on {1}; it reads its log again",
+            _replica.TopicPartition,
+            trigger);
+        // Use an error that clients do not retry: each retry would take the coordinator away from all groups of the
+        // partition.
         (request?.ReplyTo as CoordinatorReply)?.Fail(ErrorCode.UnknownServerError);
         // Do not let the state machine respond to its parked requests: its state may be broken.
         _coordinator = null;
@@ -467,7 +517,9 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         ScheduleLoad(request is null ? LoadBackoff : TimeSpan.Zero);
     }
 
-    /// <summary>Drops the state machine. It serves the requests that it has parked; those that wait for a commit get the error.</summary>
+    /// <summary>
+    /// Drops the state machine. It serves the requests that it has parked; those that wait for a commit get the error.
+    /// </summary>
     private void UnloadStateMachine(State next, ErrorCode error)
     {
         TransitionTo(next);

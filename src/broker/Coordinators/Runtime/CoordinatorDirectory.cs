@@ -6,7 +6,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>The coordinators that run on this broker, by the partition of the internal topic that holds their state.</summary>
+/// <summary>
+/// The coordinators that run on this broker, by the partition of the internal topic that holds their state.
+/// </summary>
 public sealed class CoordinatorDirectory
 {
     private readonly ConcurrentDictionary<TopicPartition, IActorRef> _coordinators = new();
@@ -15,11 +17,16 @@ public sealed class CoordinatorDirectory
 
     internal ChangeSignal Changed { get; } = new();
 
-    /// <summary>Completes when a coordinator has started, committed records, published an event, loaded its log or dropped its state.</summary>
+    /// <summary>
+    /// Completes when a coordinator has started, committed records, published an event, loaded its log or dropped its
+    /// state.
+    /// </summary>
     public Task NextChange() => Changed.Next();
 
     /// <summary>Asks the coordinator of a partition.</summary>
-    /// <returns>NOT_COORDINATOR where it does not run here; COORDINATOR_LOAD_IN_PROGRESS while it reads its log. Never faults.</returns>
+    /// <returns>
+    /// NOT_COORDINATOR where it does not run here; COORDINATOR_LOAD_IN_PROGRESS while it reads its log. Never faults.
+    /// </returns>
     public Task<CoordinatorResult> RequestAsync(
         TopicPartition partition, IRequestMessage request, short apiVersion, string clientId, string clientHost) =>
         RequestAsync(partition, new CoordinatorRequest(request, apiVersion, clientId, clientHost, ReplyTo: null!));
@@ -54,14 +61,19 @@ public readonly record struct CoordinatorResult(ErrorCode Error, IResponseMessag
     public static CoordinatorResult Failed(ErrorCode error) => new(error, null);
 }
 
-/// <summary>The reply slot of a request. It is completed once; a second response, such as one given while the actor stops, is ignored.</summary>
+/// <summary>
+/// The reply slot of a request. It is completed once; a second response, such as one given while the actor stops, is
+/// ignored.
+/// </summary>
 public sealed class CoordinatorReply
 {
-    private readonly TaskCompletionSource<CoordinatorResult> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<CoordinatorResult> _source =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task<CoordinatorResult> Task => _source.Task;
 
-    internal void Complete(IResponseMessage response) => _source.TrySetResult(new CoordinatorResult(ErrorCode.None, response));
+    internal void Complete(IResponseMessage response) =>
+        _source.TrySetResult(new CoordinatorResult(ErrorCode.None, response));
 
     internal void Fail(ErrorCode error) => _source.TrySetResult(CoordinatorResult.Failed(error));
 }

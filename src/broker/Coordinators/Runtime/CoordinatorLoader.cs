@@ -15,7 +15,8 @@ internal static class CoordinatorLoader
         var barrier = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Actor.Tell(new ReplicaActor.Barrier(barrier), ActorRefs.NoSender);
         var logEndOffset = await barrier.Task.ConfigureAwait(false);
-        // Wait until the whole log is committed: clients must not see state that another change of leader could truncate.
+        // Wait until the whole log is committed: clients must not see state that another change of leader could
+        // truncate.
         if (!await replica.WhenCommittedAsync(logEndOffset, leaderEpoch).ConfigureAwait(false))
         {
             return null;
@@ -34,7 +35,8 @@ internal static class CoordinatorLoader
             var coordinator = kind.Create();
             try
             {
-                return new Result(coordinator, CoordinatorRecords.Replay(log, log.LogStartOffset, logEndOffset, coordinator));
+                return new Result(
+                    coordinator, CoordinatorRecords.Replay(log, log.LogStartOffset, logEndOffset, coordinator));
             }
             catch (ObjectDisposedException) when (replica.Log != log)
             {

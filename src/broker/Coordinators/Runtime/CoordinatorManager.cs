@@ -4,21 +4,27 @@ using Milena.Replication;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>Keeps one coordinator for each partition of an internal topic that this broker leads, for as long as it leads it.</summary>
+/// <summary>
+/// Keeps one coordinator for each partition of an internal topic that this broker leads, for as long as it leads it.
+/// </summary>
 public sealed class CoordinatorManager : ReceiveActor
 {
     private sealed record LeadershipMoved(Replica Replica) : INoSerializationVerificationNeeded;
 
     /// <summary>Topics are gone from the committed metadata.</summary>
     /// <param name="Change">The change to apply to each coordinator.</param>
-    public sealed record TopicsDeleted(Action<ICoordinator, DateTimeOffset, CoordinatorEffects> Change) : INoSerializationVerificationNeeded;
+    public sealed record TopicsDeleted(Action<ICoordinator, DateTimeOffset, CoordinatorEffects> Change)
+        : INoSerializationVerificationNeeded;
 
     private readonly CoordinatorActor.Kind _kind;
     private readonly ReplicaDirectory _replicas;
     private readonly CoordinatorDirectory _directory;
     private readonly Dictionary<TopicPartition, (IActorRef Actor, Replica Replica, int Epoch)> _running = [];
 
-    /// <summary>Replicas that are to get a coordinator when the former one of their partition has stopped: two must never write at once.</summary>
+    /// <summary>
+    /// Replicas that are to get a coordinator when the former one of their partition has stopped: two must never write
+    /// at once.
+    /// </summary>
     private readonly Dictionary<TopicPartition, Replica> _successors = [];
     private readonly Action<Replica> _onLeadershipChanged;
 

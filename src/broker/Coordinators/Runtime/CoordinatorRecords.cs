@@ -27,7 +27,11 @@ public static class CoordinatorRecords
 
     /// <summary>One batch: replayed as a whole or not at all.</summary>
     /// <param name="producer">In whose transaction they are; null outside of transactions.</param>
-    public static byte[] ToBatch(IReadOnlyList<CoordinatorRecord> records, long nowMs, CompressionCodec codec, TransactionalProducer? producer = null)
+    public static byte[] ToBatch(
+        IReadOnlyList<CoordinatorRecord> records,
+        long nowMs,
+        CompressionCodec codec,
+        TransactionalProducer? producer = null)
     {
         using var builder = new RecordBatchBuilder
         {
@@ -86,10 +90,12 @@ public static class CoordinatorRecords
             (in RecordBatchHeader header, in EndTransactionMarker marker) =>
             {
                 recordCount++;
-                coordinator.ReplayMarker(new(header.ProducerId, header.ProducerEpoch), marker, ToDateTimeOffset(header.BaseTimestamp));
+                coordinator.ReplayMarker(
+                    new(header.ProducerId, header.ProducerEpoch), marker, ToDateTimeOffset(header.BaseTimestamp));
             });
         return recordCount;
     }
 
-    private static DateTimeOffset ToDateTimeOffset(long timestampMs) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, timestampMs));
+    private static DateTimeOffset ToDateTimeOffset(long timestampMs) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, timestampMs));
 }

@@ -3,10 +3,12 @@ using Akka.Actor;
 namespace Milena.Coordinators.Runtime;
 
 /// <summary>
-/// The timers of one coordinator, by the clock that it reads: sessions and offsets expire when that clock says so, also where a test moves it.
+/// The timers of one coordinator, by the clock that it reads: sessions and offsets expire when that clock says so, also
+/// where a test moves it.
 /// </summary>
 /// <remarks>
-/// Only the coordinator's actor uses this class. A timer that was cancelled or replaced is ignored, even if its message was already sent.
+/// Only the coordinator's actor uses this class. A timer that was cancelled or replaced is ignored, even if its message
+/// was already sent.
 /// </remarks>
 internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator)
 {

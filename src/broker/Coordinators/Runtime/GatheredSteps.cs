@@ -11,7 +11,10 @@ internal sealed class GatheredSteps(long firstStep, CompressionCodec codec, LogS
 
     private readonly RecordBatchBuilder _builder = new() { Codec = codec };
 
-    /// <summary>Half of the log's limits leaves space for the header and for a codec's framing. Only the first step may exceed it.</summary>
+    /// <summary>
+    /// Half of the log's limits leaves space for the header and for a codec's framing. Only the first step may exceed
+    /// it.
+    /// </summary>
     private int _freeBytes = Math.Min(settings.SegmentBytes, settings.MaxMessageBytes) / 2;
 
     public long FirstStep => firstStep;
@@ -22,7 +25,11 @@ internal sealed class GatheredSteps(long firstStep, CompressionCodec codec, LogS
 
     public void Add(long step, List<(byte[] Key, byte[]? Value)> records, long nowMs)
     {
-        foreach (var (key, value) in records) _builder.Add(nowMs, key, value);
+        foreach (var (key, value) in records)
+        {
+            _builder.Add(nowMs, key, value);
+        }
+
         _freeBytes -= EstimateBytes(records);
         LastStep = step;
     }

@@ -3,20 +3,30 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Runtime;
 
-/// <summary>Steps whose responses and calls wait until their own or earlier records are committed, in the order in which the steps ran.</summary>
+/// <summary>
+/// Steps whose responses and calls wait until their own or earlier records are committed, in the order in which the
+/// steps ran.
+/// </summary>
 /// <param name="start">Begins a call.</param>
 /// <param name="publish">Publishes an event.</param>
 internal sealed class PendingSteps(Action<object> start, Action<object> publish)
 {
     private readonly Queue<Step> _steps = new();
 
-    /// <summary>All requests without a response, wherever they are: in a step, parked in the state machine, or lost there by an exception.</summary>
+    /// <summary>
+    /// All requests without a response, wherever they are: in a step, parked in the state machine, or lost there by an
+    /// exception.
+    /// </summary>
     private readonly HashSet<CoordinatorReply> _pendingReplies = [];
     private long _lastNumber;
 
     /// <param name="MarkerProducerId">The producer whose transaction the step ends.</param>
     private sealed record Step(
-        long Number, long? MarkerProducerId, (object ReplyTo, IResponseMessage Response)[] Replies, object[] Calls, object[] Events)
+        long Number,
+        long? MarkerProducerId,
+        (object ReplyTo, IResponseMessage Response)[] Replies,
+        object[] Calls,
+        object[] Events)
     {
         public bool IsCommitted { get; set; }
     }
@@ -25,7 +35,9 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
 
     public bool HasPendingReplies => _pendingReplies.Count > 0;
 
-    /// <summary>Whether the oldest step waits for its own records. Otherwise nothing would ever release the steps.</summary>
+    /// <summary>
+    /// Whether the oldest step waits for its own records. Otherwise nothing would ever release the steps.
+    /// </summary>
     public bool WaitsForCommit => _steps.TryPeek(out var oldest) && !oldest.IsCommitted;
 
     /// <summary>Registers a request before it is passed to the state machine.</summary>
@@ -40,7 +52,8 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
     {
         _lastNumber++;
         var markerProducerId = effects.Marker is null ? null : effects.Producer?.Id;
-        var step = new Step(_lastNumber, markerProducerId, [.. effects.Replies], [.. effects.Calls], [.. effects.Events]);
+        var step =
+            new Step(_lastNumber, markerProducerId, [.. effects.Replies], [.. effects.Calls], [.. effects.Events]);
         step.IsCommitted = !effects.Appends;
         _steps.Enqueue(step);
         return _lastNumber;
@@ -69,7 +82,10 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
     }
 
     /// <summary>Sends a step's responses, starts its calls and publishes its events.</summary>
-    public void Finish(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies, IReadOnlyList<object> calls, IReadOnlyList<object> events)
+    public void Finish(
+        IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies,
+        IReadOnlyList<object> calls,
+        IReadOnlyList<object> events)
     {
         Respond(replies);
         foreach (var call in calls)

@@ -6,8 +6,8 @@ namespace Milena.Coordinators.Share;
 
 /// <summary>The progress of share groups: the states in one partition of <c>__share_group_state</c>.</summary>
 /// <remarks>
-/// Partition leaders read and write the states; group coordinators create and delete them. As with groups, the state changes when a request is
-/// handled, and the response waits until its record is committed.
+/// Partition leaders read and write the states; group coordinators create and delete them. As with groups, the state
+/// changes when a request is handled, and the response waits until its record is committed.
 /// </remarks>
 public sealed class ShareCoordinator : ICoordinator
 {
@@ -55,7 +55,8 @@ public sealed class ShareCoordinator : ICoordinator
             DeleteShareGroupStateRequest delete => HandleDelete(delete, effects, budget),
             ReadShareGroupStateRequest read => HandleRead(read, effects, budget),
             ReadShareGroupStateSummaryRequest summary => _responses.Summarize(summary),
-            _ => throw new ArgumentException($"{request.Request.GetType().Name} is no affair of the share coordinator.", nameof(request)),
+            _ => throw new ArgumentException(
+                $"{request.Request.GetType().Name} is no affair of the share coordinator.", nameof(request)),
         };
         effects.Reply(request.ReplyTo, response);
     }
@@ -79,15 +80,19 @@ public sealed class ShareCoordinator : ICoordinator
         }
     }
 
-    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => _pruneScheduler.CompleteCall((PruneShareLog)call, now, effects);
+    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) =>
+        _pruneScheduler.CompleteCall((PruneShareLog)call, now, effects);
 
     public void Unload(DateTimeOffset now, CoordinatorEffects effects)
     {
         // Every request is served in the step that handles it.
     }
 
-    /// <summary>The state as text, one sorted line per share partition, for tests that compare two coordinators.</summary>
-    public IReadOnlyList<string> Snapshot() => [.. _states.Select(state => $"{state.Key}: {state.Value}").Order(StringComparer.Ordinal)];
+    /// <summary>
+    /// The state as text, one sorted line per share partition, for tests that compare two coordinators.
+    /// </summary>
+    public IReadOnlyList<string> Snapshot() =>
+        [.. _states.Select(state => $"{state.Key}: {state.Value}").Order(StringComparer.Ordinal)];
 
     private InitializeShareGroupStateResponse HandleInitialize(
         InitializeShareGroupStateRequest request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
@@ -166,7 +171,11 @@ public sealed class ShareCoordinator : ICoordinator
     }
 
     private InitializeShareGroupStateResponse.PartitionResult InitializeState(
-        in SharePartitionId id, InitializeShareGroupStateRequest.PartitionData request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
+        in SharePartitionId id,
+        InitializeShareGroupStateRequest.PartitionData request,
+        long nowMs,
+        CoordinatorEffects effects,
+        BatchBudget budget)
     {
         var current = _states.GetValueOrDefault(id);
         var (error, message) = ShareResponses.CheckPartition(id);
@@ -209,7 +218,11 @@ public sealed class ShareCoordinator : ICoordinator
     }
 
     private WriteShareGroupStateResponse.PartitionResult WriteState(
-        in SharePartitionId id, WriteShareGroupStateRequest.PartitionData request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
+        in SharePartitionId id,
+        WriteShareGroupStateRequest.PartitionData request,
+        long nowMs,
+        CoordinatorEffects effects,
+        BatchBudget budget)
     {
         var batches = request.StateBatches.ConvertAll(
             batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
@@ -222,12 +235,13 @@ public sealed class ShareCoordinator : ICoordinator
 
         if (error == ErrorCode.None)
         {
-            var next = state!.WithUpdate(request.LeaderEpoch, request.StartOffset, request.DeliveryCompleteCount, batches) with
+            var next = state!.WithUpdate(
+                request.LeaderEpoch, request.StartOffset, request.DeliveryCompleteCount, batches) with
             {
                 StateEpoch = Math.Max(state.StateEpoch, request.StateEpoch)
             };
-            // A new state epoch needs a snapshot: an update record has no state epoch, so a replay could not tell which updates precede the new
-            // epoch.
+            // A new state epoch needs a snapshot: an update record has no state epoch, so a replay could not tell which
+            // updates precede the new epoch.
             if (next.Updates > _settings.UpdatesPerSnapshot || next.StateEpoch != state.StateEpoch)
             {
                 var snapshot = next with { SnapshotEpoch = state.SnapshotEpoch + 1, WrittenMs = nowMs, Updates = 0 };
@@ -244,7 +258,8 @@ public sealed class ShareCoordinator : ICoordinator
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
     }
 
-    private ReadShareGroupStateResponse.PartitionResult ReadState(in SharePartitionId id, int leaderEpoch, CoordinatorEffects effects, BatchBudget budget)
+    private ReadShareGroupStateResponse.PartitionResult ReadState(
+        in SharePartitionId id, int leaderEpoch, CoordinatorEffects effects, BatchBudget budget)
     {
         var state = _states.GetValueOrDefault(id);
         var (error, message) = ShareResponses.CheckReader(id, state, leaderEpoch);
@@ -284,7 +299,8 @@ public sealed class ShareCoordinator : ICoordinator
         };
     }
 
-    private DeleteShareGroupStateResponse.PartitionResult DeleteState(in SharePartitionId id, CoordinatorEffects effects, BatchBudget budget)
+    private DeleteShareGroupStateResponse.PartitionResult DeleteState(
+        in SharePartitionId id, CoordinatorEffects effects, BatchBudget budget)
     {
         var (error, message) = ShareResponses.CheckPartition(id);
         if (error == ErrorCode.None && _states.ContainsKey(id))

@@ -29,7 +29,8 @@ public sealed class ShareLogPruner(ReplicaHost replicas, MetadataStore metadata)
             return;
         }
 
-        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Actor.Tell(new ReplicaActor.MoveLogStart(offset, reply), ActorRefs.NoSender);
         await reply.Task.WaitAsync(dropped).ConfigureAwait(false);
     }

@@ -27,7 +27,9 @@ public readonly record struct SharePartitionId(string Group, Guid TopicId, int P
 
         var partitionText = key.AsSpan(partitionColon + 1);
         var topicText = key.AsSpan(topicColon + 1, partitionColon - topicColon - 1);
-        if (!int.TryParse(partitionText, out var partition) || partition < 0 || !Uuid.TryParse(topicText, out var topic))
+        if (!int.TryParse(partitionText, out var partition)
+            || partition < 0
+            || !Uuid.TryParse(topicText, out var topic))
         {
             return false;
         }

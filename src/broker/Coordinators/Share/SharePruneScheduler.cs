@@ -2,7 +2,9 @@ using Milena.Coordinators.Runtime;
 
 namespace Milena.Coordinators.Share;
 
-/// <summary>Asks the runtime to help with shortening the log of the coordinator that has this share partition's state.</summary>
+/// <summary>
+/// Asks the runtime to help with shortening the log of the coordinator that has this share partition's state.
+/// </summary>
 /// <param name="Example">Any share partition whose state is in that log. It identifies the log.</param>
 public sealed record PruneShareLog(SharePartitionId Example)
 {
@@ -13,9 +15,12 @@ public sealed record PruneShareLog(SharePartitionId Example)
     public long LogEnd { get; set; }
 }
 
-/// <summary>Keeps the log short. Updates add to snapshots, so compaction cannot remove them, and nothing else would.</summary>
+/// <summary>
+/// Keeps the log short. Updates add to snapshots, so compaction cannot remove them, and nothing else would.
+/// </summary>
 /// <remarks>
-/// The coordinator notes its log end offset, writes a snapshot of every state, and then deletes the records before the noted offset.
+/// The coordinator notes its log end offset, writes a snapshot of every state, and then deletes the records before the
+/// noted offset.
 /// </remarks>
 internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<SharePartitionId, ShareState> states)
 {
@@ -42,7 +47,8 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
             return;
         }
 
-        // Prune only if each rewritten snapshot replaces at least one more record. Otherwise an idle cluster would write forever.
+        // Prune only if each rewritten snapshot replaces at least one more record. Otherwise an idle cluster would
+        // write forever.
         if (_runningPrune is null && states.Count > 0 && _recordCount > MinRecords + (2L * states.Count))
         {
             effects.Calls.Add(new PruneShareLog(states.Keys.First()));

@@ -5,7 +5,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Share;
 
 /// <summary>
-/// The states of share partitions as records of <c>__share_group_state</c>, in Kafka's schemas: a snapshot, and updates that add to it.
+/// The states of share partitions as records of <c>__share_group_state</c>, in Kafka's schemas: a snapshot, and updates
+/// that add to it.
 /// </summary>
 internal static class ShareRecords
 {
@@ -39,7 +40,8 @@ internal static class ShareRecords
         });
 
     /// <param name="batches">The batches that have changed.</param>
-    public static CoordinatorRecord Update(in SharePartitionId id, ShareState state, IReadOnlyList<StateBatch> batches) => new(
+    public static CoordinatorRecord Update(
+        in SharePartitionId id, ShareState state, IReadOnlyList<StateBatch> batches) => new(
         new ShareUpdateKey { GroupId = id.Group, TopicId = id.TopicId, Partition = id.Partition },
         new ShareUpdateValue
         {
@@ -86,7 +88,8 @@ internal static class ShareRecords
         }
     }
 
-    private static bool TryReplaySnapshot(in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
+    private static bool TryReplaySnapshot(
+        in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
     {
         if (value is null)
         {
@@ -107,12 +110,14 @@ internal static class ShareRecords
         }
 
         states[id] = new ShareState(
-            snapshot.SnapshotEpoch, snapshot.StateEpoch, snapshot.LeaderEpoch, snapshot.StartOffset, snapshot.DeliveryCompleteCount, snapshot.CreateTimestamp,
+            snapshot.SnapshotEpoch, snapshot.StateEpoch, snapshot.LeaderEpoch, snapshot.StartOffset,
+            snapshot.DeliveryCompleteCount, snapshot.CreateTimestamp,
             snapshot.WriteTimestamp, batches);
         return true;
     }
 
-    private static bool TryReplayUpdate(in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
+    private static bool TryReplayUpdate(
+        in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
     {
         if (value is null)
         {

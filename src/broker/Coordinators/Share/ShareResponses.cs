@@ -10,7 +10,8 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
 
     /// <summary>The error for a request whose records do not fit into one batch.</summary>
     public static (ErrorCode Error, string? Message) TooMuch { get; } =
-        (ErrorCode.CoordinatorLoadInProgress, "The request is too large to be done at once. Ask again for what is left.");
+        (ErrorCode.CoordinatorLoadInProgress,
+            "The request is too large to be done at once. Ask again for what is left.");
 
     private static (ErrorCode Error, string? Message) NoError => (ErrorCode.None, null);
 
@@ -30,7 +31,8 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
     }
 
     /// <summary>Whether a partition's leader may read the state.</summary>
-    public static (ErrorCode Error, string? Message) CheckReader(in SharePartitionId id, ShareState? state, int leaderEpoch)
+    public static (ErrorCode Error, string? Message) CheckReader(
+        in SharePartitionId id, ShareState? state, int leaderEpoch)
     {
         var result = CheckPartition(id);
         if (result.Error != ErrorCode.None)
@@ -54,7 +56,10 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
     }
 
     public static (ErrorCode Error, string? Message) CheckWrite(
-        in SharePartitionId id, ShareState? state, WriteShareGroupStateRequest.PartitionData request, IReadOnlyList<StateBatch> batches)
+        in SharePartitionId id,
+        ShareState? state,
+        WriteShareGroupStateRequest.PartitionData request,
+        IReadOnlyList<StateBatch> batches)
     {
         var result = CheckReader(id, state, request.LeaderEpoch);
         if (result.Error != ErrorCode.None)
@@ -77,7 +82,9 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
         return NoError;
     }
 
-    /// <summary>Reports a group's progress to administrators. A partition that the group has not started is no error.</summary>
+    /// <summary>
+    /// Reports a group's progress to administrators. A partition that the group has not started is no error.
+    /// </summary>
     public ReadShareGroupStateSummaryResponse Summarize(ReadShareGroupStateSummaryRequest request) => new()
     {
         Results = request.Topics.ConvertAll(topic => new ReadShareGroupStateSummaryResponse.ReadStateSummaryResult

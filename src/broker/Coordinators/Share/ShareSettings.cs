@@ -8,7 +8,9 @@ public sealed record ShareSettings
     /// <summary><c>share.coordinator.snapshot.update.records.per.snapshot</c></summary>
     public int UpdatesPerSnapshot { get; init; } = 500;
 
-    /// <summary>The most that one batch of the coordinator's topic may hold, in bytes: its <c>max.message.bytes</c>.</summary>
+    /// <summary>
+    /// The most that one batch of the coordinator's topic may hold, in bytes: its <c>max.message.bytes</c>.
+    /// </summary>
     public int MaxBatchBytes { get; init; } = 1_048_588;
 
     /// <summary>How often the coordinator looks whether records at the start of its log are superfluous.</summary>
@@ -17,6 +19,7 @@ public sealed record ShareSettings
     public static ShareSettings From(StaticSettings settings) => new()
     {
         UpdatesPerSnapshot = settings.GetInt("share.coordinator.snapshot.update.records.per.snapshot"),
-        MaxBatchBytes = Math.Min(settings.GetInt("message.max.bytes"), settings.GetInt("share.coordinator.state.topic.segment.bytes")),
+        MaxBatchBytes = Math.Min(
+            settings.GetInt("message.max.bytes"), settings.GetInt("share.coordinator.state.topic.segment.bytes")),
     };
 }

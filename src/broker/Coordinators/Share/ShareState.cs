@@ -7,7 +7,13 @@ namespace Milena.Coordinators.Share;
 /// <param name="StartOffset">All records below it are complete; -1 if the group's first fetch decides.</param>
 /// <param name="CompleteCount">The number of complete records from the start offset on; -1 if unknown.</param>
 internal sealed record ShareState(
-    int SnapshotEpoch, int StateEpoch, int LeaderEpoch, long StartOffset, int CompleteCount, long CreatedMs, long WrittenMs,
+    int SnapshotEpoch,
+    int StateEpoch,
+    int LeaderEpoch,
+    long StartOffset,
+    int CompleteCount,
+    long CreatedMs,
+    long WrittenMs,
     IReadOnlyList<StateBatch> Batches)
 {
     public const long NoStartOffset = -1;
@@ -17,7 +23,8 @@ internal sealed record ShareState(
 
     /// <summary>The state after an update.</summary>
     /// <param name="startOffset">The new start offset; -1 for no change.</param>
-    public ShareState WithUpdate(int leaderEpoch, long startOffset, int completeCount, IReadOnlyList<StateBatch> batches)
+    public ShareState WithUpdate(
+        int leaderEpoch, long startOffset, int completeCount, IReadOnlyList<StateBatch> batches)
     {
         // The start offset never moves back, because an update may arrive late.
         var start = Math.Max(StartOffset, startOffset);

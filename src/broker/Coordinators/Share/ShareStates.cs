@@ -9,7 +9,11 @@ namespace Milena.Coordinators.Share;
 /// <param name="brokerId">This broker's id. Local coordinators are called directly.</param>
 /// <param name="makeTopic">Makes the state topic at its first use.</param>
 public sealed class ShareStates(
-    int brokerId, MetadataStore metadata, CoordinatorDirectory coordinators, BrokerRequests others, Func<Task<ErrorCode>> makeTopic)
+    int brokerId,
+    MetadataStore metadata,
+    CoordinatorDirectory coordinators,
+    BrokerRequests others,
+    Func<Task<ErrorCode>> makeTopic)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -26,7 +30,10 @@ public sealed class ShareStates(
 
     /// <summary>Asks the coordinator of one share partition.</summary>
     /// <param name="request">About that share partition alone.</param>
-    /// <returns>An error without a response if the coordinator could not be reached. It may be on another broker at the next attempt.</returns>
+    /// <returns>
+    /// An error without a response if the coordinator could not be reached. It may be on another broker at the next
+    /// attempt.
+    /// </returns>
     public async Task<CoordinatorResult> RequestAsync<TResponse>(
         SharePartitionId id, IRequestMessage<TResponse> request, CancellationToken cancellation)
         where TResponse : IResponseMessage
@@ -56,7 +63,8 @@ public sealed class ShareStates(
 
         try
         {
-            var response = await others.RequestAsync(leader.Value, request, Timeout, cancellation).ConfigureAwait(false);
+            var response =
+                await others.RequestAsync(leader.Value, request, Timeout, cancellation).ConfigureAwait(false);
             return new CoordinatorResult(ErrorCode.None, response);
         }
         catch (Exception e) when (BrokerRequests.IsNoResponse(e))

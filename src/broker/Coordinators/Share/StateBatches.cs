@@ -12,7 +12,9 @@ public static class DeliveryStates
     public const sbyte Available = 0;
     public const sbyte Acknowledged = 2;
 
-    /// <summary>Not delivered again: the record was rejected or delivered too often, or the offset has no record.</summary>
+    /// <summary>
+    /// Not delivered again: the record was rejected or delivered too often, or the offset has no record.
+    /// </summary>
     public const sbyte Archived = 4;
 
     public static bool IsKnown(sbyte state) => state is Available or Acknowledged or Archived;
@@ -21,7 +23,9 @@ public static class DeliveryStates
 /// <summary>Operations on lists of <see cref="StateBatch"/> that are sorted by offset and do not overlap.</summary>
 public static class StateBatches
 {
-    /// <summary>Checks that a list from a request or a record is sorted, does not overlap and has valid values.</summary>
+    /// <summary>
+    /// Checks that a list from a request or a record is sorted, does not overlap and has valid values.
+    /// </summary>
     public static bool AreInOrder(IReadOnlyList<StateBatch> batches)
     {
         var nextOffset = 0L;
@@ -39,8 +43,12 @@ public static class StateBatches
         return true;
     }
 
-    /// <summary>Merges two lists; <paramref name="newer"/> overrides <paramref name="older"/>. Offsets below the start offset are dropped.</summary>
-    public static List<StateBatch> Merge(IReadOnlyList<StateBatch> older, IReadOnlyList<StateBatch> newer, long startOffset)
+    /// <summary>
+    /// Merges two lists; <paramref name="newer"/> overrides <paramref name="older"/>. Offsets below the start offset
+    /// are dropped.
+    /// </summary>
+    public static List<StateBatch> Merge(
+        IReadOnlyList<StateBatch> older, IReadOnlyList<StateBatch> newer, long startOffset)
     {
         var merged = new List<StateBatch>(older.Count + newer.Count);
         var index = 0;
@@ -50,7 +58,8 @@ public static class StateBatches
         {
             while (index < older.Count && remainder.First < batch.First)
             {
-                AppendOrCoalesce(merged, remainder with { Last = Math.Min(remainder.Last, batch.First - 1) }, startOffset);
+                AppendOrCoalesce(
+                    merged, remainder with { Last = Math.Min(remainder.Last, batch.First - 1) }, startOffset);
                 AdvanceOlderTo(batch.First);
             }
 

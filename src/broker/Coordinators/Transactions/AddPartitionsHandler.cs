@@ -3,12 +3,18 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>AddPartitionsToTxn in the form of versions 4 and 5: adds partitions to a transaction, or verifies that they are in it.</summary>
+/// <summary>
+/// AddPartitionsToTxn in the form of versions 4 and 5: adds partitions to a transaction, or verifies that they are in
+/// it.
+/// </summary>
 internal sealed class AddPartitionsHandler(TransactionSettings settings)
 {
     /// <returns>The same result for all partitions, unless the request only verifies them.</returns>
     public AddPartitionsToTxnResponse.AddPartitionsToTxnResult Add(
-        Transaction? transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request, short version, in TransactionStep step)
+        Transaction? transaction,
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request,
+        short version,
+        in TransactionStep step)
     {
         var error = ValidateProducer(transaction, request);
         if (error == ErrorCode.None && !request.VerifyOnly)
@@ -57,9 +63,13 @@ internal sealed class AddPartitionsHandler(TransactionSettings settings)
     }
 
     private ErrorCode AddPartitions(
-        Transaction transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request, short version, in TransactionStep step)
+        Transaction transaction,
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request,
+        short version,
+        in TransactionStep step)
     {
-        var newPartitions = request.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition)))
+        var newPartitions = request.Topics.SelectMany(
+            topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition)))
             .Where(partition => !transaction.Partitions.Contains(partition)).ToHashSet();
         if (newPartitions.Count == 0)
         {

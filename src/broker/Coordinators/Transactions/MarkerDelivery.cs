@@ -7,17 +7,25 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>
-/// Writes a transaction's markers to all its partitions, on whichever brokers lead them, and retries until each partition has its marker.
+/// Writes a transaction's markers to all its partitions, on whichever brokers lead them, and retries until each
+/// partition has its marker.
 /// </summary>
-/// <remarks>Markers for the same broker are batched: those that arrive while its requests are in flight go into the next request.</remarks>
+/// <remarks>
+/// Markers for the same broker are batched: those that arrive while its requests are in flight go into the next
+/// request.
+/// </remarks>
 /// <param name="brokerId">This broker's id. Local partitions are written directly.</param>
 /// <param name="time">The clock for the pauses between retries.</param>
 public sealed partial class MarkerDelivery(
-    int brokerId, MetadataStore metadata, MarkerWriter own, BrokerRequests others, TimeProvider time, ILogger log) : ICoordinatorCalls
+    int brokerId, MetadataStore metadata, MarkerWriter own, BrokerRequests others, TimeProvider time, ILogger log)
+    : ICoordinatorCalls
 {
     private const int NoLeader = -1;
 
-    /// <summary>The most requests in flight to one broker. While one waits for a partition with slow followers, the others continue.</summary>
+    /// <summary>
+    /// The most requests in flight to one broker. While one waits for a partition with slow followers, the others
+    /// continue.
+    /// </summary>
     private const int MaxRequests = 4;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -39,7 +47,8 @@ public sealed partial class MarkerDelivery(
 
     /// <summary>What one broker is to write for one transaction.</summary>
     private sealed record MarkerBatch(
-        WriteTxnMarkersRequest.WritableTxnMarker Marker, TaskCompletionSource<WriteTxnMarkersResponse.WritableTxnMarkerResult?> Result);
+        WriteTxnMarkersRequest.WritableTxnMarker Marker,
+        TaskCompletionSource<WriteTxnMarkersResponse.WritableTxnMarkerResult?> Result);
 
     /// <summary>The queue and the request count for one broker.</summary>
     private sealed class Route
@@ -60,7 +69,8 @@ public sealed partial class MarkerDelivery(
             var image = metadata.Current;
             // A deleted topic needs no marker.
             remaining.RemoveWhere(partition => image.FindTopic(partition.Topic)?.Find(partition.Partition) is null);
-            var byLeader = remaining.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader);
+            var byLeader = remaining.GroupBy(
+                partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader);
             var writes = byLeader.Select(leader => WriteMarkersAsync(leader.Key, markers, leaderEpoch, [.. leader]));
             var results = await Task.WhenAll(writes).ConfigureAwait(false);
             var undelivered = results.SelectMany(result => result).ToList();
@@ -70,7 +80,13 @@ public sealed partial class MarkerDelivery(
             }
 
             remaining = [.. undelivered.Select(marker => marker.Partition)];
-            Retrying(log, ChooseLogLevel(startedAt), markers.ProducerId, undelivered.Count, undelivered[0].Partition, undelivered[0].Reason);
+            Retrying(
+                log,
+                ChooseLogLevel(startedAt),
+                markers.ProducerId,
+                undelivered.Count,
+                undelivered[0].Partition,
+                undelivered[0].Reason);
             await Task.Delay(backoff, time, dropped).ConfigureAwait(false);
             backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
         }
@@ -91,7 +107,8 @@ public sealed partial class MarkerDelivery(
         }
     }
 
-    private async Task<IEnumerable<Undelivered>> WriteMarkersAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
+    private async Task<IEnumerable<Undelivered>> WriteMarkersAsync(
+        int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
     {
         if (leader == NoLeader)
         {
@@ -102,22 +119,27 @@ public sealed partial class MarkerDelivery(
         {
             var markerType = markers.Commit ? ControlRecordType.Commit : ControlRecordType.Abort;
             var marker = new EndTransactionMarker(markerType, coordinatorEpoch);
-            var writes = partitions.Select(partition => own.WriteAsync(partition, new(markers.ProducerId, markers.Epoch), marker, markers.Version));
+            var writes = partitions.Select(
+                partition =>
+                    own.WriteAsync(partition, new(markers.ProducerId, markers.Epoch), marker, markers.Version));
             return FindUndelivered(leader, partitions, await Task.WhenAll(writes).ConfigureAwait(false));
         }
 
         try
         {
-            var errors = await WriteOnRemoteBrokerAsync(leader, markers, coordinatorEpoch, partitions).ConfigureAwait(false);
+            var errors =
+                await WriteOnRemoteBrokerAsync(leader, markers, coordinatorEpoch, partitions).ConfigureAwait(false);
             return FindUndelivered(leader, partitions, errors);
         }
         catch (Exception error)
         {
-            return partitions.Select(partition => new Undelivered(partition, $"the request to broker {leader} failed: {error.Message}"));
+            return partitions.Select(
+                partition => new Undelivered(partition, $"the request to broker {leader} failed: {error.Message}"));
         }
     }
 
-    private static IEnumerable<Undelivered> FindUndelivered(int leader, List<TopicPartition> partitions, ErrorCode[] errors)
+    private static IEnumerable<Undelivered> FindUndelivered(
+        int leader, List<TopicPartition> partitions, ErrorCode[] errors)
     {
         foreach (var (partition, error) in partitions.Zip(errors))
         {
@@ -129,7 +151,8 @@ public sealed partial class MarkerDelivery(
     }
 
     /// <returns>The error of each partition, in their order.</returns>
-    private async Task<ErrorCode[]> WriteOnRemoteBrokerAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
+    private async Task<ErrorCode[]> WriteOnRemoteBrokerAsync(
+        int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
     {
         var topics = partitions
             .GroupBy(partition => partition.Topic)
@@ -194,7 +217,8 @@ public sealed partial class MarkerDelivery(
             try
             {
                 var request = new WriteTxnMarkersRequest { Markers = [.. batches.Select(batch => batch.Marker)] };
-                response = await others.RequestAsync(leader, request, Timeout, CancellationToken.None).ConfigureAwait(false);
+                response = await others.RequestAsync(leader, request, Timeout, CancellationToken.None)
+                    .ConfigureAwait(false);
             }
             catch (Exception error)
             {
@@ -227,9 +251,12 @@ public sealed partial class MarkerDelivery(
     }
 
     /// <summary>A partition that knows a later producer epoch has no open transaction of this epoch.</summary>
-    private static bool IsDeliveredOrObsolete(ErrorCode error) => error is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
+    private static bool IsDeliveredOrObsolete(ErrorCode error) =>
+        error is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
 
-    [LoggerMessage(Message = "The transaction of producer {ProducerId} lacks its marker in {Count} partitions, where read_committed consumers wait."
-        + " The coordinator tries again. For {Partition}, {Reason}")]
-    private static partial void Retrying(ILogger log, LogLevel level, long producerId, int count, TopicPartition partition, string reason);
+    [LoggerMessage(
+        Message = "The transaction of producer {ProducerId} lacks its marker in {Count} partitions, where read_committed consumers wait."
+            + " The coordinator tries again. For {Partition}, {Reason}")]
+    private static partial void Retrying(
+        ILogger log, LogLevel level, long producerId, int count, TopicPartition partition, string reason);
 }

@@ -8,7 +8,9 @@ using Milena.Storage;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>Writes the markers that end transactions into the partitions that this broker leads.</summary>
-/// <remarks>Those of the offsets topic are written by the groups' coordinators, whose state follows from them.</remarks>
+/// <remarks>
+/// Those of the offsets topic are written by the groups' coordinators, whose state follows from them.
+/// </remarks>
 public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coordinators)
 {
     /// <summary>How long one attempt waits for the followers. Markers of other partitions may wait with it.</summary>
@@ -18,7 +20,8 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
 
     /// <param name="version">The transaction protocol version of the client.</param>
     /// <returns>None when the marker is committed.</returns>
-    public Task<ErrorCode> WriteAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
+    public Task<ErrorCode> WriteAsync(
+        TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
     {
         if (partition.Topic == TopicNames.ConsumerOffsets)
         {
@@ -28,7 +31,8 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
         return AppendToReplicaAsync(partition, producer, marker, version);
     }
 
-    private async Task<ErrorCode> WriteThroughGroupCoordinatorAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker,
+    private async Task<ErrorCode> WriteThroughGroupCoordinatorAsync(
+        TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker,
         short version)
     {
         var request = new WriteTxnMarkersRequest
@@ -45,7 +49,8 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
                 },
             ],
         };
-        var result = await coordinators.RequestAsync(partition, request, apiVersion: 2, clientId: "", clientHost: "").ConfigureAwait(false);
+        var result = await coordinators.RequestAsync(partition, request, apiVersion: 2, clientId: "", clientHost: "")
+            .ConfigureAwait(false);
         if (result.Response is WriteTxnMarkersResponse response)
         {
             return response.Markers[0].Topics[0].Partitions[0].ErrorCode;
@@ -54,7 +59,8 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
         return result.Error == ErrorCode.NotCoordinator ? ErrorCode.NotLeaderOrFollower : result.Error;
     }
 
-    private async Task<ErrorCode> AppendToReplicaAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
+    private async Task<ErrorCode> AppendToReplicaAsync(
+        TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
     {
         if (replicas.Find(partition) is not { } replica)
         {
@@ -67,7 +73,8 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
             return error;
         }
 
-        var batch = RecordBatchBuilder.BuildMarker(marker, replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds(), producer.Id, producer.Epoch);
+        var batch = RecordBatchBuilder.BuildMarker(
+            marker, replicas.RecordTime.GetUtcNow().ToUnixTimeMilliseconds(), producer.Id, producer.Epoch);
         var completion = new AppendCompletion();
         var outcome = completion.Task;
         var entry = version >= TransactionRecords.BumpingVersion ? Log.EarlierEpoch : Log.AnyTransaction;

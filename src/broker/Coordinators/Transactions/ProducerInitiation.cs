@@ -4,11 +4,17 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>InitProducerId, versions 0 to 5: a producer takes over a transactional id, and every earlier one is fenced by the new epoch.</summary>
+/// <summary>
+/// InitProducerId, versions 0 to 5: a producer takes over a transactional id, and every earlier one is fenced by the
+/// new epoch.
+/// </summary>
 internal sealed class ProducerInitiation(TransactionSettings settings, Dictionary<string, Transaction> transactions)
 {
-    /// <returns>Null if the id's open transaction is being aborted first. The request must be handled again after that.</returns>
-    public InitProducerIdResponse? Initiate(InitProducerIdRequest request, long? spareProducerId, in TransactionStep step)
+    /// <returns>
+    /// Null if the id's open transaction is being aborted first. The request must be handled again after that.
+    /// </returns>
+    public InitProducerIdResponse? Initiate(
+        InitProducerIdRequest request, long? spareProducerId, in TransactionStep step)
     {
         if (request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > settings.MaxTimeout.TotalMilliseconds)
         {
@@ -58,7 +64,9 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         }
 
         // A producer that recovers keeps its id, because its repeated request is recognised by that.
-        var isRetired = !isRecovering && spareProducerId is { } spare && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
+        var isRetired = !isRecovering
+            && spareProducerId is { } spare
+            && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
         if (!transaction.IsUsedUp && !isRetired)
         {
             transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;
@@ -97,7 +105,8 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         return request.ProducerEpoch == transaction.LastEpoch && request.ProducerId == lastProducerId;
     }
 
-    private static InitProducerIdResponse ResetTransactionAndRespond(Transaction transaction, InitProducerIdRequest request, in TransactionStep step)
+    private static InitProducerIdResponse ResetTransactionAndRespond(
+        Transaction transaction, InitProducerIdRequest request, in TransactionStep step)
     {
         transaction.Status = TransactionStatus.Empty;
         transaction.TimeoutMs = request.TransactionTimeoutMs;

@@ -3,10 +3,13 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>One transactional id: its producer and its latest transaction. Holds the rules that need no clock and send no response.</summary>
+/// <summary>
+/// One transactional id: its producer and its latest transaction. Holds the rules that need no clock and send no
+/// response.
+/// </summary>
 /// <remarks>
-/// Invariants: a transaction has partitions only while it is open or its markers are being written; the epoch never decreases while the producer id
-/// stays the same.
+/// Invariants: a transaction has partitions only while it is open or its markers are being written; the epoch never
+/// decreases while the producer id stays the same.
 /// </remarks>
 internal sealed class Transaction(string id)
 {
@@ -28,13 +31,18 @@ internal sealed class Transaction(string id)
     /// </summary>
     public long PreviousProducerId { get; set; } = NoProducerId;
 
-    /// <summary>The producer id that the client uses after this transaction, because the epochs of the current id are exhausted.</summary>
+    /// <summary>
+    /// The producer id that the client uses after this transaction, because the epochs of the current id are exhausted.
+    /// </summary>
     public long NextProducerId { get; set; } = NoProducerId;
 
-    /// <summary>The epoch before this one, if the same client was given both: it may ask for this one again (KIP-360).</summary>
+    /// <summary>
+    /// The epoch before this one, if the same client was given both: it may ask for this one again (KIP-360).
+    /// </summary>
     /// <remarks>
-    /// Records have no field for it. It is derived from the other fields, so that the next coordinator knows it too. When the end of a transaction
-    /// raises the epoch, the same client gets the new one. A fence raises the epoch twice, so no client had the epoch before it.
+    /// Records have no field for it. It is derived from the other fields, so that the next coordinator knows it too.
+    /// When the end of a transaction raises the epoch, the same client gets the new one. A fence raises the epoch
+    /// twice, so no client had the epoch before it.
     /// </remarks>
     public short LastEpoch
     {
@@ -68,7 +76,9 @@ internal sealed class Transaction(string id)
     /// <summary>What the names in <see cref="Partitions"/> may take in a record.</summary>
     public long PartitionBytes { get; set; }
 
-    /// <summary>When the transaction began, UTC milliseconds since 1970; -1 where there was none since the producer came.</summary>
+    /// <summary>
+    /// When the transaction began, UTC milliseconds since 1970; -1 where there was none since the producer came.
+    /// </summary>
     public long StartMs { get; set; } = -1;
 
     /// <summary>The monotonic time at which an ongoing transaction times out. It is not stored.</summary>
@@ -76,7 +86,9 @@ internal sealed class Transaction(string id)
 
     public long UpdateMs { get; set; }
 
-    /// <summary>The client's transaction protocol version: 2 if each transaction has its own epoch (KIP-890), otherwise 0.</summary>
+    /// <summary>
+    /// The client's transaction protocol version: 2 if each transaction has its own epoch (KIP-890), otherwise 0.
+    /// </summary>
     public short Version { get; set; }
 
     /// <summary>Requests that wait until the transaction's markers are written.</summary>

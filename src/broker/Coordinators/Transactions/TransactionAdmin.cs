@@ -4,12 +4,16 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>ListTransactions, versions 0 to 2, and DescribeTransactions. The caller hides the ids that the principal may not see.</summary>
+/// <summary>
+/// ListTransactions, versions 0 to 2, and DescribeTransactions. The caller hides the ids that the principal may not
+/// see.
+/// </summary>
 internal sealed class TransactionAdmin(Dictionary<string, Transaction> transactions)
 {
     private const int MaxPatternLength = 1_000;
 
-    private static readonly HashSet<string> KnownStates = [.. Enum.GetNames<TransactionStatus>(), "Dead", "PrepareEpochFence"];
+    private static readonly HashSet<string> KnownStates =
+        [.. Enum.GetNames<TransactionStatus>(), "Dead", "PrepareEpochFence"];
 
     public ListTransactionsResponse List(ListTransactionsRequest request, long nowMs)
     {
@@ -18,7 +22,10 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
             return new() { ErrorCode = ErrorCode.InvalidRegularExpression };
         }
 
-        var response = new ListTransactionsResponse { UnknownStateFilters = request.StateFilters.FindAll(state => !KnownStates.Contains(state)) };
+        var response = new ListTransactionsResponse
+        {
+            UnknownStateFilters = request.StateFilters.FindAll(state => !KnownStates.Contains(state)),
+        };
         var states = request.StateFilters.Where(KnownStates.Contains).ToHashSet();
         if (request.StateFilters.Count > 0 && states.Count == 0)
         {
@@ -40,7 +47,12 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
             if (pattern is null || pattern.IsMatch(transaction.Id))
             {
                 response.TransactionStates.Add(
-                    new() { TransactionalId = transaction.Id, ProducerId = transaction.ProducerId, TransactionState = state });
+                    new()
+                    {
+                        TransactionalId = transaction.Id,
+                        ProducerId = transaction.ProducerId,
+                        TransactionState = state,
+                    });
             }
         }
 
@@ -60,24 +72,26 @@ internal sealed class TransactionAdmin(Dictionary<string, Transaction> transacti
         return DescribeTransaction(transaction);
     }
 
-    private static DescribeTransactionsResponse.TransactionStateStruct DescribeTransaction(Transaction transaction) => new()
-    {
-        TransactionalId = transaction.Id,
-        TransactionState = transaction.Status.ToString(),
-        TransactionTimeoutMs = transaction.TimeoutMs,
-        TransactionStartTimeMs = transaction.StartMs,
-        ProducerId = transaction.ProducerId,
-        ProducerEpoch = transaction.Epoch,
-        Topics =
-        [
-            .. transaction.Partitions.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal)
-                .Select(topic => new DescribeTransactionsResponse.TopicData
-                {
-                    Topic = topic.Key,
-                    Partitions = [.. topic.Select(partition => partition.Partition).Order()]
-                }),
-        ],
-    };
+    private static DescribeTransactionsResponse.TransactionStateStruct DescribeTransaction(Transaction transaction) =>
+        new()
+        {
+            TransactionalId = transaction.Id,
+            TransactionState = transaction.Status.ToString(),
+            TransactionTimeoutMs = transaction.TimeoutMs,
+            TransactionStartTimeMs = transaction.StartMs,
+            ProducerId = transaction.ProducerId,
+            ProducerEpoch = transaction.Epoch,
+            Topics =
+            [
+                .. transaction.Partitions.GroupBy(partition => partition.Topic)
+                    .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+                    .Select(topic => new DescribeTransactionsResponse.TopicData
+                    {
+                        Topic = topic.Key,
+                        Partitions = [.. topic.Select(partition => partition.Partition).Order()]
+                    }),
+            ],
+        };
 
     /// <summary>An expression that takes linear time, whatever a client sends; the whole id must match.</summary>
     private static bool TryReadPattern(string? text, out Regex? pattern)

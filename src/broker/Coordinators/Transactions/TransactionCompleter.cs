@@ -7,16 +7,22 @@ namespace Milena.Coordinators.Transactions;
 /// Ends transactions: on EndTxn (versions 0 to 5), when another producer takes over, or when they time out.
 /// </summary>
 /// <remarks>
-/// The first of two records decides whether a transaction is committed or aborted. Then the markers are written to its partitions, and the second
-/// record follows. A new coordinator finds the first record and continues from there.
+/// The first of two records decides whether a transaction is committed or aborted. Then the markers are written to its
+/// partitions, and the second record follows. A new coordinator finds the first record and continues from there.
 /// </remarks>
 internal sealed class TransactionCompleter
 {
-    /// <summary>From this version on, the response carries the producer id and epoch of the next transaction (KIP-890).</summary>
+    /// <summary>
+    /// From this version on, the response carries the producer id and epoch of the next transaction (KIP-890).
+    /// </summary>
     public const short BumpingRequest = 5;
 
     public static EndTxnResponse End(
-        Transaction? transaction, EndTxnRequest request, short apiVersion, long? spareProducerId, in TransactionStep step)
+        Transaction? transaction,
+        EndTxnRequest request,
+        short apiVersion,
+        long? spareProducerId,
+        in TransactionStep step)
     {
         if (transaction is null)
         {
@@ -66,7 +72,8 @@ internal sealed class TransactionCompleter
 
                 return CreateResponse(transaction);
             default:
-                // Clients of protocol version 2 may abort a transaction that never began, and rely on getting a new epoch.
+                // Clients of protocol version 2 may abort a transaction that never began, and rely on getting a new
+                // epoch.
                 if (!bumpsEpoch || request.Committed)
                 {
                     return CreateErrorResponse(ErrorCode.InvalidTxnState);
@@ -94,7 +101,9 @@ internal sealed class TransactionCompleter
         PrepareCommitOrAbort(transaction, commit: false, spareProducerId: null, step);
     }
 
-    /// <summary>Aborts an open transaction that its own producer has abandoned. The producer continues with the next epoch.</summary>
+    /// <summary>
+    /// Aborts an open transaction that its own producer has abandoned. The producer continues with the next epoch.
+    /// </summary>
     public static void AbortForSameProducer(Transaction transaction, in TransactionStep step)
     {
         transaction.PreviousProducerId = transaction.ProducerId;
@@ -107,10 +116,17 @@ internal sealed class TransactionCompleter
         PrepareCommitOrAbort(transaction, commit: false, spareProducerId: null, step);
     }
 
-    /// <summary>Requests the markers for the transaction's partitions. Each new coordinator repeats this until they are written.</summary>
-    public static void RequestMarkers(Transaction transaction, in TransactionStep step) => step.Effects.Calls.Add(new WriteMarkers(
-        transaction.Id, transaction.ProducerId, transaction.Epoch, transaction.Status == TransactionStatus.PrepareCommit, transaction.Version,
-        [.. transaction.Partitions]));
+    /// <summary>
+    /// Requests the markers for the transaction's partitions. Each new coordinator repeats this until they are written.
+    /// </summary>
+    public static void RequestMarkers(Transaction transaction, in TransactionStep step) =>
+        step.Effects.Calls.Add(new WriteMarkers(
+            transaction.Id,
+            transaction.ProducerId,
+            transaction.Epoch,
+            transaction.Status == TransactionStatus.PrepareCommit,
+            transaction.Version,
+            [.. transaction.Partitions]));
 
     /// <summary>Completes a transaction whose markers are all written.</summary>
     public static void Complete(Transaction transaction, in TransactionStep step)
@@ -153,7 +169,8 @@ internal sealed class TransactionCompleter
     private static void BumpEpoch(Transaction transaction) =>
         transaction.Epoch = (short)Math.Min(transaction.Epoch + 1, short.MaxValue);
 
-    private static void PrepareCommitOrAbort(Transaction transaction, bool commit, long? spareProducerId, in TransactionStep step)
+    private static void PrepareCommitOrAbort(
+        Transaction transaction, bool commit, long? spareProducerId, in TransactionStep step)
     {
         transaction.Status = commit ? TransactionStatus.PrepareCommit : TransactionStatus.PrepareAbort;
         if (transaction.BumpsEpochs)

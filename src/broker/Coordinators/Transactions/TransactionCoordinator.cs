@@ -5,21 +5,26 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Transactions;
 
 /// <summary>
-/// The transactional ids of one partition of <c>__transaction_state</c>: their producers, and the transactions that these have open.
+/// The transactional ids of one partition of <c>__transaction_state</c>: their producers, and the transactions that
+/// these have open.
 /// </summary>
 /// <remarks>
-/// As with groups, the state changes when a request is handled, and responses and calls wait until its record is committed. Work that a crash
-/// interrupts is either not in the log and was not acknowledged, or is in the log and is continued by the next coordinator (<see cref="Loaded"/>).
+/// As with groups, the state changes when a request is handled, and responses and calls wait until its record is
+/// committed. Work that a crash interrupts is either not in the log and was not acknowledged, or is in the log and is
+/// continued by the next coordinator (<see cref="Loaded"/>).
 /// </remarks>
 public sealed class TransactionCoordinator : ICoordinator
 {
-    /// <summary>How long a request waits for the markers of the previous transaction, before the client has to retry.</summary>
+    /// <summary>
+    /// How long a request waits for the markers of the previous transaction, before the client has to retry.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private const int MaxParkedRequests = 16;
 
     /// <summary>
-    /// From this version on, brokers send AddPartitionsToTxn. For clients of transaction protocol version 2 they also add the partitions.
+    /// From this version on, brokers send AddPartitionsToTxn. For clients of transaction protocol version 2 they also
+    /// add the partitions.
     /// </summary>
     private const short FirstBrokerAddPartitionsVersion = 4;
 
@@ -66,7 +71,8 @@ public sealed class TransactionCoordinator : ICoordinator
         var step = CreateStep(now, effects);
         effects.SetTimer(TransactionTimers.Timeouts, _settings.TimeoutCheckInterval);
         effects.SetTimer(TransactionTimers.Expiry, _settings.ExpiryCheckInterval);
-        foreach (var transaction in _transactions.Values.Where(transaction => transaction.Status == TransactionStatus.Ongoing))
+        foreach (var transaction in _transactions.Values.Where(
+            transaction => transaction.Status == TransactionStatus.Ongoing))
         {
             // The start may come from a clock that was ahead.
             var ageMs = Math.Max(0, step.WallTimeMs - transaction.StartMs);
@@ -103,7 +109,8 @@ public sealed class TransactionCoordinator : ICoordinator
                 effects.Reply(request.ReplyTo, _admin.Describe(describe));
                 break;
             default:
-                throw new ArgumentException($"{request.Request.GetType().Name} is no affair of the transaction coordinator.", nameof(request));
+                throw new ArgumentException(
+                    $"{request.Request.GetType().Name} is no affair of the transaction coordinator.", nameof(request));
         }
     }
 
@@ -158,7 +165,8 @@ public sealed class TransactionCoordinator : ICoordinator
             + $"{string.Join(' ', transaction.Partitions.Select(partition => partition.ToString()).Order(StringComparer.Ordinal))}"),
     ];
 
-    private void HandleInitProducerId(in CoordinatorRequest request, InitProducerIdRequest initiate, in TransactionStep step)
+    private void HandleInitProducerId(
+        in CoordinatorRequest request, InitProducerIdRequest initiate, in TransactionStep step)
     {
         if (_transactions.TryGetValue(initiate.TransactionalId!, out var transaction) && transaction.IsEnding)
         {
@@ -178,7 +186,9 @@ public sealed class TransactionCoordinator : ICoordinator
         }
     }
 
-    /// <summary>Handles the next waiting request. Each request gets its own step, because the records of a step are one batch.</summary>
+    /// <summary>
+    /// Handles the next waiting request. Each request gets its own step, because the records of a step are one batch.
+    /// </summary>
     private void HandleNextParkedRequest(Transaction transaction, DateTimeOffset now, CoordinatorEffects effects)
     {
         if (transaction.Waiting.Count == 0)
@@ -196,17 +206,22 @@ public sealed class TransactionCoordinator : ICoordinator
         Handle(next, now, effects);
     }
 
-    /// <summary>Handles a request for one transaction. The caller has split a request for several transactions.</summary>
-    private void HandleAddPartitions(in CoordinatorRequest request, AddPartitionsToTxnRequest add, in TransactionStep step)
+    /// <summary>
+    /// Handles a request for one transaction. The caller has split a request for several transactions.
+    /// </summary>
+    private void HandleAddPartitions(
+        in CoordinatorRequest request, AddPartitionsToTxnRequest add, in TransactionStep step)
     {
         var transactionRequest = add.Transactions[0];
         var transaction = _transactions.GetValueOrDefault(transactionRequest.TransactionalId);
-        var version = request.ApiVersion >= FirstBrokerAddPartitionsVersion ? TransactionRecords.BumpingVersion : (short)0;
+        var version = request.ApiVersion >= FirstBrokerAddPartitionsVersion
+            ? TransactionRecords.BumpingVersion
+            : (short)0;
         var result = _addPartitionsHandler.Add(transaction, transactionRequest, version, step);
         if (!transactionRequest.VerifyOnly && transaction is { IsEnding: true } && HasConcurrencyError(result))
         {
-            // Wait instead of refusing: producers start the next transaction as soon as the commit is confirmed, which is before its markers are
-            // written.
+            // Wait instead of refusing: producers start the next transaction as soon as the commit is confirmed, which
+            // is before its markers are written.
             ParkRequest(transaction, request, step);
             return;
         }
@@ -249,11 +264,20 @@ public sealed class TransactionCoordinator : ICoordinator
         effects.Reply(request.ReplyTo, request.Request switch
         {
             AddPartitionsToTxnRequest add =>
-                new AddPartitionsToTxnResponse { ResultsByTransaction = [TransactionResponses.Of(add.Transactions[0], _ => error)] },
-            _ => new InitProducerIdResponse { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch },
+                new AddPartitionsToTxnResponse
+                {
+                    ResultsByTransaction = [TransactionResponses.Of(add.Transactions[0], _ => error)],
+                },
+            _ => new InitProducerIdResponse
+            {
+                ErrorCode = error,
+                ProducerId = Transaction.NoProducerId,
+                ProducerEpoch = Transaction.NoEpoch,
+            },
         });
 
-    private TransactionStep CreateStep(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, effects);
+    private TransactionStep CreateStep(DateTimeOffset now, CoordinatorEffects effects) =>
+        new(_monotonicTime ?? now, now, effects);
 
     private void AbortTimedOutTransactions(in TransactionStep step)
     {

@@ -5,7 +5,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Transactions;
 
-/// <summary>Transactional ids as records of <c>__transaction_state</c>, in Kafka's schemas, so that its tools can read them.</summary>
+/// <summary>
+/// Transactional ids as records of <c>__transaction_state</c>, in Kafka's schemas, so that its tools can read them.
+/// </summary>
 internal static class TransactionRecords
 {
     /// <summary>The version of the protocol from which on each transaction has an epoch of its own.</summary>
@@ -16,19 +18,20 @@ internal static class TransactionRecords
     private const int RecordOverheadBytes = 128;
     private const int PartitionOverheadBytes = 16;
 
-    public static CoordinatorRecord Of(Transaction transaction) => new(CreateKey(transaction.Id), new TransactionLogValue
-    {
-        ProducerId = transaction.ProducerId,
-        PreviousProducerId = transaction.PreviousProducerId,
-        NextProducerId = transaction.NextProducerId,
-        ProducerEpoch = transaction.Epoch,
-        TransactionTimeoutMs = transaction.TimeoutMs,
-        TransactionStatus = (sbyte)transaction.Status,
-        TransactionPartitions = transaction.Status == TransactionStatus.Empty ? null : GroupPartitions(transaction),
-        TransactionLastUpdateTimestampMs = transaction.UpdateMs,
-        TransactionStartTimestampMs = transaction.StartMs,
-        ClientTransactionVersion = transaction.Version,
-    }, ValueVersion);
+    public static CoordinatorRecord Of(Transaction transaction) =>
+        new(CreateKey(transaction.Id), new TransactionLogValue
+        {
+            ProducerId = transaction.ProducerId,
+            PreviousProducerId = transaction.PreviousProducerId,
+            NextProducerId = transaction.NextProducerId,
+            ProducerEpoch = transaction.Epoch,
+            TransactionTimeoutMs = transaction.TimeoutMs,
+            TransactionStatus = (sbyte)transaction.Status,
+            TransactionPartitions = transaction.Status == TransactionStatus.Empty ? null : GroupPartitions(transaction),
+            TransactionLastUpdateTimestampMs = transaction.UpdateMs,
+            TransactionStartTimestampMs = transaction.StartMs,
+            ClientTransactionVersion = transaction.Version,
+        }, ValueVersion);
 
     public static CoordinatorRecord Tombstone(string transactionalId) => new(CreateKey(transactionalId), Value: null);
 

@@ -10,16 +10,22 @@ public static class TransactionResponses
     public static AddPartitionsToTxnResponse.AddPartitionsToTxnResult Of(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, Func<TopicPartition, ErrorCode> errorOf)
     {
-        return new() { TransactionalId = asked.TransactionalId, TopicResults = asked.Topics.ConvertAll(CreateTopicResult) };
-
-        AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult CreateTopicResult(AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic) => new()
+        return new()
         {
-            Name = topic.Name,
-            ResultsByPartition = topic.Partitions.ConvertAll(partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
-            {
-                PartitionIndex = partition,
-                PartitionErrorCode = errorOf(new TopicPartition(topic.Name, partition)),
-            }),
+            TransactionalId = asked.TransactionalId,
+            TopicResults = asked.Topics.ConvertAll(CreateTopicResult),
         };
+
+        AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult CreateTopicResult(
+            AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic) => new()
+            {
+                Name = topic.Name,
+                ResultsByPartition = topic.Partitions.ConvertAll(
+                partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
+                {
+                    PartitionIndex = partition,
+                    PartitionErrorCode = errorOf(new TopicPartition(topic.Name, partition)),
+                }),
+            };
     }
 }

@@ -9,8 +9,8 @@ public sealed record TransactionSettings
     public TimeSpan MaxTimeout { get; init; } = TimeSpan.FromMilliseconds(900_000);
 
     /// <summary>
-    /// <c>transaction.abort.timed.out.transaction.cleanup.interval.ms</c>: how often the coordinator looks for transactions that are open for too
-    /// long.
+    /// <c>transaction.abort.timed.out.transaction.cleanup.interval.ms</c>: how often the coordinator looks for
+    /// transactions that are open for too long.
     /// </summary>
     public TimeSpan TimeoutCheckInterval { get; init; } = TimeSpan.FromMilliseconds(10_000);
 
@@ -20,7 +20,9 @@ public sealed record TransactionSettings
     /// <summary><c>transaction.remove.expired.transaction.cleanup.interval.ms</c></summary>
     public TimeSpan ExpiryCheckInterval { get; init; } = TimeSpan.FromMilliseconds(3_600_000);
 
-    /// <summary>The most that one batch of the coordinator's topic may hold, in bytes: its <c>max.message.bytes</c>.</summary>
+    /// <summary>
+    /// The most that one batch of the coordinator's topic may hold, in bytes: its <c>max.message.bytes</c>.
+    /// </summary>
     public int MaxBatchBytes { get; init; } = 1_048_588;
 
     public static TransactionSettings From(StaticSettings settings) => new()
@@ -29,6 +31,7 @@ public sealed record TransactionSettings
         TimeoutCheckInterval = settings.GetMs("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
         IdExpiration = settings.GetMs("transactional.id.expiration.ms"),
         ExpiryCheckInterval = settings.GetMs("transaction.remove.expired.transaction.cleanup.interval.ms"),
-        MaxBatchBytes = Math.Min(settings.GetInt("message.max.bytes"), settings.GetInt("transaction.state.log.segment.bytes")),
+        MaxBatchBytes = Math.Min(
+            settings.GetInt("message.max.bytes"), settings.GetInt("transaction.state.log.segment.bytes")),
     };
 }

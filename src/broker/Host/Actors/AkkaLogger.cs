@@ -16,9 +16,9 @@ public sealed class NodeLogsSetup(ILoggerFactory logs) : Setup
 
 /// <summary>Writes what actors log to the node's own log, on standard error with everything else.</summary>
 /// <remarks>
-/// Akka's remoting reports an absent node several times a second. The node logs an absent broker itself, so those messages go to the debug level.
-/// This actor has an ordinary mailbox, because Akka's logger mailbox prints its remaining messages at shutdown on standard output, which is reserved
-/// for the startup banner.
+/// Akka's remoting reports an absent node several times a second. The node logs an absent broker itself, so those
+/// messages go to the debug level. This actor has an ordinary mailbox, because Akka's logger mailbox prints its
+/// remaining messages at shutdown on standard output, which is reserved for the startup banner.
 /// </remarks>
 public sealed class AkkaLogger : ReceiveActor
 {
@@ -36,7 +36,8 @@ public sealed class AkkaLogger : ReceiveActor
         Receive<LogEvent>(WriteEvent);
     }
 
-    private static bool IsRemotingType(Type type) => type.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true;
+    private static bool IsRemotingType(Type type) =>
+        type.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true;
 
     /// <summary>The actor's namespace, with the host's part replaced by the category that log settings use.</summary>
     private static string GetLogCategory(Type actor) =>
@@ -44,7 +45,8 @@ public sealed class AkkaLogger : ReceiveActor
 
     private static bool IsRemotingEvent(LogEvent entry)
     {
-        if (IsRemotingType(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase))
+        if (IsRemotingType(entry.LogClass)
+            || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase))
         {
             return true;
         }

@@ -6,7 +6,10 @@ using Milena.Settings;
 
 namespace Milena.Host;
 
-/// <summary>The node's Akka configuration. The user's settings override this node's address and the built-in <c>reference.conf</c>.</summary>
+/// <summary>
+/// The node's Akka configuration. The user's settings override this node's address and the built-in
+/// <c>reference.conf</c>.
+/// </summary>
 internal static class AkkaSettings
 {
     /// <summary>Akka's timeouts after which a silent node, or the connection to it, counts as failed.</summary>
@@ -72,7 +75,8 @@ internal static class AkkaSettings
     private static Config ScaleTimeouts(Config builtIn, FailureTimeouts timeouts)
     {
         var lines = SilenceTimeouts.Select(path => FormatSetting(path, timeouts.ForSilence(builtIn.GetTimeSpan(path))))
-            .Concat(ResponseTimeouts.Select(path => FormatSetting(path, timeouts.ForResponse(builtIn.GetTimeSpan(path)))))
+            .Concat(
+                ResponseTimeouts.Select(path => FormatSetting(path, timeouts.ForResponse(builtIn.GetTimeSpan(path)))))
             .Append(FormatSetting("akka.cluster.failure-detector.heartbeat-interval", timeouts.HeartbeatInterval));
         return ConfigurationFactory.ParseString(string.Join('\n', lines));
 

@@ -3,10 +3,13 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Host;
 
-/// <summary>Linux's scheduling policy for work that does not interrupt other work (<c>SCHED_BATCH</c>, sched(7)).</summary>
+/// <summary>
+/// Linux's scheduling policy for work that does not interrupt other work (<c>SCHED_BATCH</c>, sched(7)).
+/// </summary>
 /// <remarks>
-/// A node of a cluster passes each request from thread to thread. Under the default policy, nearly every thread that wakes preempts a thread that
-/// would soon have finished. A sole node does without it: it would wait behind the clients on its machine. This project's README gives the costs.
+/// A node of a cluster passes each request from thread to thread. Under the default policy, nearly every thread that
+/// wakes preempts a thread that would soon have finished. A sole node does without it: it would wait behind the clients
+/// on its machine. This project's README gives the costs.
 /// </remarks>
 internal static partial class BatchScheduling
 {
@@ -15,7 +18,8 @@ internal static partial class BatchScheduling
     private const string ThreadsDirectory = "/proc/self/task";
 
     /// <summary>
-    /// Sets the policy for all existing threads; new threads inherit it. A non-default policy that the node was started with is kept.
+    /// Sets the policy for all existing threads; new threads inherit it. A non-default policy that the node was started
+    /// with is kept.
     /// </summary>
     /// <remarks>Errors are ignored: the node also works under the default policy.</remarks>
     public static void Begin()

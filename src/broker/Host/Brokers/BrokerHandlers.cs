@@ -27,18 +27,26 @@ internal static class BrokerHandlers
     /// <param name="schemas">Null for a broker without a schema registry.</param>
     /// <param name="audit">Null where nothing is audited.</param>
     public static RequestDispatcher All(
-        BrokerContext context, CoordinatorDirectory coordinators, ReplicatedMetadataLog quorum, NodeConfiguration configuration,
-        IAuthorizer authorizer, BrokerRequests requests, IRecordSchemas? schemas = null, AuditTrail? audit = null)
+        BrokerContext context,
+        CoordinatorDirectory coordinators,
+        ReplicatedMetadataLog quorum,
+        NodeConfiguration configuration,
+        IAuthorizer authorizer,
+        BrokerRequests requests,
+        IRecordSchemas? schemas = null,
+        AuditTrail? audit = null)
     {
         var autoCreation = new TopicAutoCreation(context);
         var groups = new GroupRouting(context, coordinators);
         var transactions = new TransactionRouting(context, coordinators);
         var producerIds = new ProducerIds(context);
         var verification = new TransactionVerification(context, transactions, requests, autoCreation);
-        var shareStates = new ShareStates(context.BrokerId, context.Metadata, coordinators, requests, CreateShareStateTopicAsync);
+        var shareStates =
+            new ShareStates(context.BrokerId, context.Metadata, coordinators, requests, CreateShareStateTopicAsync);
         var sharedPartitions = new SharedPartitions(context, shareStates, new DeadLetters(context, requests));
         var shareRequests = new ShareRequests(context, sharedPartitions);
-        var shareSessions = new ShareSessions(sharedPartitions, context.Settings.GetInt("group.share.max.share.sessions"));
+        var shareSessions =
+            new ShareSessions(sharedPartitions, context.Settings.GetInt("group.share.max.share.sessions"));
         var telemetry = new TelemetryClients(context);
         var fetches = new FetchHandler(context, FetchSessions.Of(context, configuration.Limits.Gather));
         RequestDispatcher? dispatcher = null;

@@ -11,10 +11,13 @@ using Milena.Storage;
 namespace Milena.Host;
 
 /// <summary>
-/// This node's life as a broker: registers it, asks to be unfenced when it has caught up and whenever it is fenced again, reports failed and cordoned
-/// log directories and changed listeners, and runs the controlled shutdown.
+/// This node's life as a broker: registers it, asks to be unfenced when it has caught up and whenever it is fenced
+/// again, reports failed and cordoned log directories and changed listeners, and runs the controlled shutdown.
 /// </summary>
-/// <remarks>A running broker is fenced when it was cut off from the others or too slow for them. It keeps asking until it is unfenced.</remarks>
+/// <remarks>
+/// A running broker is fenced when it was cut off from the others or too slow for them. It keeps asking until it is
+/// unfenced.
+/// </remarks>
 public sealed partial class BrokerLifecycle : IAsyncDisposable
 {
     /// <summary>The built-in value of <see cref="HandOverTimeout"/>.</summary>
@@ -44,14 +47,21 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     private string _clusterId = "";
     private volatile IReadOnlyList<BrokerEndPoint>? _advertised;
 
-    /// <summary>The failed directories that the controller does not know of yet, with the time at which each was noticed.</summary>
+    /// <summary>
+    /// The failed directories that the controller does not know of yet, with the time at which each was noticed.
+    /// </summary>
     private readonly Dictionary<LogDirectory, long> _unreportedFailures = [];
 
     /// <param name="offlineDirectories">The log directories that have failed.</param>
-    /// <param name="cordonedDirectories">Returns the ids of the directories that take no new replicas, according to an image.</param>
-    /// <param name="tellWithin"><c>log.dir.failure.timeout.ms</c>: how long a failed directory may stay unknown to the controller.</param>
+    /// <param name="cordonedDirectories">
+    /// Returns the ids of the directories that take no new replicas, according to an image.
+    /// </param>
+    /// <param name="tellWithin">
+    /// <c>log.dir.failure.timeout.ms</c>: how long a failed directory may stay unknown to the controller.
+    /// </param>
     /// <param name="failed">
-    /// Called with a reason when another process has taken this broker's id, or a failed directory could not be reported in time.
+    /// Called with a reason when another process has taken this broker's id, or a failed directory could not be
+    /// reported in time.
     /// </param>
     public BrokerLifecycle(
         int brokerId,
@@ -98,7 +108,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
                     case ErrorCode.None:
                         _clusterId = request.ClusterId;
                         Interlocked.Exchange(ref _epoch, response.BrokerEpoch);
-                        _registrationLoop = SupervisedLoop.Restarts(ScheduleCheckAfterFailure).RunAsync(MaintainRegistrationAsync, _stopping.Token);
+                        _registrationLoop = SupervisedLoop.Restarts(ScheduleCheckAfterFailure)
+                            .RunAsync(MaintainRegistrationAsync, _stopping.Token);
                         _changes.Writer.TryWrite(true);
                         return;
                     case ErrorCode.NotController:
@@ -119,7 +130,9 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// <summary>Notes that another log directory has failed, so that it is reported to the controller.</summary>
     public void DirectoryFailed() => _changes.Writer.TryWrite(true);
 
-    /// <summary>Notes the addresses that the broker's listeners have now, so that they are reported to the controller.</summary>
+    /// <summary>
+    /// Notes the addresses that the broker's listeners have now, so that they are reported to the controller.
+    /// </summary>
     public void Advertise(IReadOnlyList<BrokerEndPoint> listeners)
     {
         _advertised = listeners;
@@ -127,25 +140,29 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     }
 
     /// <summary>
-    /// Asks the controller to move this broker's leaderships, so that clients need not wait until its absence is noticed. Gives up after the timeout.
+    /// Asks the controller to move this broker's leaderships, so that clients need not wait until its absence is
+    /// noticed. Gives up after the timeout.
     /// </summary>
     /// <returns>True if the controller has confirmed it.</returns>
-    public Task<bool> LeaveAsync(TimeSpan timeout) => SendHeartbeatsUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, Never);
+    public Task<bool> LeaveAsync(TimeSpan timeout) =>
+        SendHeartbeatsUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, Never);
 
     /// <summary>
-    /// Like <see cref="LeaveAsync"/>, but also gives up when no other broker could lead. When all nodes stop at once, the last one would otherwise
-    /// wait for a quorum that is gone.
+    /// Like <see cref="LeaveAsync"/>, but also gives up when no other broker could lead. When all nodes stop at once,
+    /// the last one would otherwise wait for a quorum that is gone.
     /// </summary>
     public Task<bool> LeaveToOthersAsync(TimeSpan timeout)
     {
         var noOtherBroker = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _metadata.Observe(change => SignalIfLastBroker(change.Image));
         SignalIfLastBroker(_metadata.Current);
-        return SendHeartbeatsUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, noOtherBroker.Task);
+        return SendHeartbeatsUntilAsync(
+            wantShutDown: true, response => response.ShouldShutDown, timeout, noOtherBroker.Task);
 
         void SignalIfLastBroker(MetadataImage image)
         {
-            if (!image.Brokers.Values.Any(broker => broker.Id != _brokerId && broker is { Fenced: false, InControlledShutdown: false }))
+            if (!image.Brokers.Values.Any(
+                broker => broker.Id != _brokerId && broker is { Fenced: false, InControlledShutdown: false }))
             {
                 noOtherBroker.TrySetResult();
             }
@@ -153,10 +170,12 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     }
 
     /// <summary>Takes part again after <see cref="LeaveAsync"/>, without a restart.</summary>
-    public Task<bool> ReturnAsync(TimeSpan timeout) => SendHeartbeatsUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
+    public Task<bool> ReturnAsync(TimeSpan timeout) =>
+        SendHeartbeatsUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
 
     /// <param name="abandon">Completes when further requests are pointless.</param>
-    private async Task<bool> SendHeartbeatsUntilAsync(bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task abandon)
+    private async Task<bool> SendHeartbeatsUntilAsync(
+        bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task abandon)
     {
         var startedAt = _time.GetTimestamp();
         while (Epoch >= 0 && !abandon.IsCompleted)
@@ -210,7 +229,10 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         }
     }
 
-    /// <summary>Schedules another check after a failure, because the failed check may have consumed the last change notification.</summary>
+    /// <summary>
+    /// Schedules another check after a failure, because the failed check may have consumed the last change
+    /// notification.
+    /// </summary>
     private void ScheduleCheckAfterFailure(Exception error, TimeSpan pause)
     {
         _changes.Writer.TryWrite(true);
@@ -228,7 +250,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
 
         if (self.Epoch > Epoch)
         {
-            _failNode($"Another process has registered as node {_brokerId}. Give every node an id of its own with --node-id.");
+            _failNode(
+                $"Another process has registered as node {_brokerId}. Give every node an id of its own with --node-id.");
             return;
         }
 
@@ -273,7 +296,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             return;
         }
 
-        var clusterEndPoints = self.EndPoints.Where(endPoint => endPoint.ListenerName == BrokerEndPoint.ClusterListener);
+        var clusterEndPoints = self.EndPoints.Where(
+            endPoint => endPoint.ListenerName == BrokerEndPoint.ClusterListener);
         BrokerEndPoint[] endPoints = [.. listeners, .. clusterEndPoints];
         if (endPoints.ToHashSet().SetEquals(self.EndPoints))
         {
@@ -295,8 +319,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     }
 
     /// <summary>
-    /// Notes when each directory failed. Partitions in a failed directory get no new leader until the controller knows of the
-    /// failure. If it cannot be reported in time, this broker ends, which the other nodes notice by themselves.
+    /// Notes when each directory failed. Partitions in a failed directory get no new leader until the controller knows
+    /// of the failure. If it cannot be reported in time, this broker ends, which the other nodes notice by themselves.
     /// </summary>
     /// <param name="unreported">The failed directories that the controller still lists as online.</param>
     /// <returns>How long the next request to the controller may take.</returns>
@@ -363,6 +387,8 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         _ => $"The controller refused this broker: {error}.",
     };
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "This broker has failed to keep its place in the cluster, and tries again in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "This broker has failed to keep its place in the cluster, and tries again in {Pause}")]
     private static partial void LookFailed(ILogger logger, Exception error, TimeSpan pause);
 }

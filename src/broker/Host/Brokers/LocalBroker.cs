@@ -46,7 +46,12 @@ public sealed class LocalBroker : IClusterAccess
     private KafkaPortsService? _ports;
 
     internal LocalBroker(
-        NodeBootstrap bootstrap, NodeTerminator terminator, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, NodeLinks links)
+        NodeBootstrap bootstrap,
+        NodeTerminator terminator,
+        ILoggerFactory logs,
+        TimeProvider time,
+        TimeProvider recordTime,
+        NodeLinks links)
     {
         var configuration = bootstrap.Configuration;
         var log = logs.CreateLogger(NodeLog.Category);
@@ -141,7 +146,8 @@ public sealed class LocalBroker : IClusterAccess
     /// <summary>The listener for clients in this process.</summary>
     /// <exception cref="InvalidOperationException">The node has ended before it took clients.</exception>
     internal InProcessListener InProcess =>
-        _ports?.Listeners?.InProcess ?? throw new InvalidOperationException("The node has ended before it took clients.");
+        _ports?.Listeners?.InProcess
+        ?? throw new InvalidOperationException("The node has ended before it took clients.");
 
     internal BrokerHealth Health => new(
         NodeId,
@@ -178,7 +184,8 @@ public sealed class LocalBroker : IClusterAccess
     }
 
     /// <summary>Like <see cref="Reach"/>, with the rights of the node itself.</summary>
-    internal (ITransport Transport, string Address) ReachAsNode() => (new InProcessTransport(InProcess, _security), InProcessAddress);
+    internal (ITransport Transport, string Address) ReachAsNode() =>
+        (new InProcessTransport(InProcess, _security), InProcessAddress);
 
     /// <summary>Ends the connections of clients, and takes no more.</summary>
     internal Task CloseAsync() => _ports?.StopAsync() ?? Task.CompletedTask;
@@ -198,7 +205,8 @@ public sealed class LocalBroker : IClusterAccess
         var shares = CreateShareStates(broker, requests);
         var schemas = node.Find<IRecordSchemas>() ?? new NoRecordSchemas();
         var ports = new KafkaPortsService(
-            configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time, node.Log);
+            configuration, broker, _metadata, coordinators, schemas, Authorizer, _ldap, _audit, requests, node.Time,
+            node.Log);
         _ports = ports;
         Replicas.DiskSpace.Measured += new Ballast(node.Log).AdjustTo;
         var logDirectories = new LogDirectoriesService(directories, Replicas, _lifecycle, _terminator);
@@ -218,13 +226,15 @@ public sealed class LocalBroker : IClusterAccess
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
             new TransactionCoordinatorsService(
-                System, kafka, Replicas, Metadata, coordinators, _leaders, node.Logs.CreateLogger("Milena.Coordinators")),
+                System, kafka, Replicas, Metadata, coordinators, _leaders,
+                node.Logs.CreateLogger("Milena.Coordinators")),
             new ShareCoordinatorsService(System, kafka, Replicas, Metadata, coordinators),
             new ReplicasService(_bootstrap, Replicas, Metadata),
             new MirroringService(mirroring),
             new KafkaListenersService(ports, broker, _lifecycle, _terminator),
             tierStore,
-            // The audit comes before the services that accept clients: services stop in reverse, so it can still write their last events.
+            // The audit comes before the services that accept clients: services stop in reverse, so it can still write
+            // their last events.
             _audit is null ? null : CreateAudit(_audit, node, ports),
             new GatewayService(System, ports),
             new FullDirectoriesService(directories.Logs, _lifecycle, _terminator, node.Log),
@@ -257,7 +267,8 @@ public sealed class LocalBroker : IClusterAccess
         }
 
         var directories = _bootstrap.Directories;
-        return new TierStoreService(directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Metadata, node.Log);
+        return new TierStoreService(
+            directories.Environment.Disk, directories.Metadata.FullPath, tier.Place, Metadata, node.Log);
     }
 
     private BrokerContext CreateBrokerContext(NodeContext node, TierStoreService? tierStore, MirrorFollowers mirroring)
@@ -297,7 +308,8 @@ public sealed class LocalBroker : IClusterAccess
     {
         private const string Missing = "This node was built without the module for schemas.";
 
-        public string? FindProblem(SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
+        public string? FindProblem(
+            SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
         {
             mayPassLater = false;
             return Missing;

@@ -12,13 +12,22 @@ using Milena.Storage;
 namespace Milena.Host;
 
 /// <summary>
-/// What a node needs before it can have services: its ports to other nodes, the cluster that it finds through them, and its directories.
+/// What a node needs before it can have services: its ports to other nodes, the cluster that it finds through them, and
+/// its directories.
 /// </summary>
-/// <remarks>The node's services release these resources. <see cref="DisposeAsync"/> is for a node that fails before it has services.</remarks>
+/// <remarks>
+/// The node's services release these resources. <see cref="DisposeAsync"/> is for a node that fails before it has
+/// services.
+/// </remarks>
 /// <param name="WasEmpty">Its directories held no data.</param>
 internal sealed record NodeBootstrap(
-    NodeConfiguration Configuration, ActorSystem System, TcpQuorumTransport Transport, LocalNodeIdentity Self, ClusterIdentity Identity,
-    DataDirectories Directories, bool WasEmpty) : IAsyncDisposable
+    NodeConfiguration Configuration,
+    ActorSystem System,
+    TcpQuorumTransport Transport,
+    LocalNodeIdentity Self,
+    ClusterIdentity Identity,
+    DataDirectories Directories,
+    bool WasEmpty) : IAsyncDisposable
 {
     /// <summary>Null where nodes talk to each other in clear text.</summary>
     public ClusterTls? Tls { get; init; }
@@ -29,12 +38,19 @@ internal sealed record NodeBootstrap(
     private static readonly TimeSpan PauseAfterHandshake = TimeSpan.FromSeconds(2);
 
     /// <param name="recordTime">
-    /// As in <see cref="MilenaNode.StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, TimeProvider, NodeLinks, CancellationToken)"/>.
+    /// As in
+    /// <see cref="MilenaNode.StartAsync(NodeConfiguration, ILoggerFactory, TimeProvider, TimeProvider, NodeLinks, CancellationToken)"/>.
     /// </param>
     /// <param name="stopping">Ends the wait for other nodes.</param>
-    /// <exception cref="StartupException">A port is taken, or a directory cannot be used: one line that says what to do.</exception>
+    /// <exception cref="StartupException">
+    /// A port is taken, or a directory cannot be used: one line that says what to do.
+    /// </exception>
     public static async Task<NodeBootstrap> RunAsync(
-        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
+        NodeConfiguration configuration,
+        ILoggerFactory logs,
+        TimeProvider time,
+        TimeProvider recordTime,
+        CancellationToken stopping)
     {
         while (true)
         {
@@ -51,13 +67,18 @@ internal sealed record NodeBootstrap(
     }
 
     private static async Task<NodeBootstrap> RunOnceAsync(
-        NodeConfiguration configuration, ILoggerFactory logs, TimeProvider time, TimeProvider recordTime, CancellationToken stopping)
+        NodeConfiguration configuration,
+        ILoggerFactory logs,
+        TimeProvider time,
+        TimeProvider recordTime,
+        CancellationToken stopping)
     {
         var logger = logs.CreateLogger(NodeLog.Category);
         var backups = new IdentityBackups(PhysicalDisk.Instance, DataDirectories.AllPathsOf(configuration), logger);
         backups.Restore();
         var knownClusterId = DataDirectories.CheckClusterId(configuration, PhysicalDisk.Instance);
-        if (configuration.NodeId == NodeIdDecision.NoId && DataDirectories.FindOwner(configuration, PhysicalDisk.Instance) is { } owner)
+        if (configuration.NodeId == NodeIdDecision.NoId
+            && DataDirectories.FindOwner(configuration, PhysicalDisk.Instance) is { } owner)
         {
             configuration = configuration.WithNodeId(owner.NodeId);
         }
@@ -74,12 +95,15 @@ internal sealed record NodeBootstrap(
             var self = new LocalNodeIdentity(configuration.NodeId, quorumEndpoint);
             system.ActorOf(HandshakeActor.Props(self), HandshakeActor.Name);
             var bootstrap = new ClusterBootstrap(
-                system, configuration, self, DataDirectories.MetadataPathOf(configuration), knownClusterId, PhysicalDisk.Instance, time, logger);
+                system, configuration, self, DataDirectories.MetadataPathOf(configuration), knownClusterId,
+                PhysicalDisk.Instance, time, logger);
             var identity = await bootstrap.FindAsync(stopping);
             configuration = configuration.WithNodeId(identity.NodeId);
             var directories = DataDirectories.Open(configuration, identity.ClusterId, logs, recordTime);
             backups.Save();
-            return new NodeBootstrap(configuration, system, transport, self, identity, directories, knownClusterId is null) { Tls = tls };
+            return new NodeBootstrap(
+                configuration, system, transport, self, identity, directories, knownClusterId is null)
+            { Tls = tls };
         }
         catch (Exception e)
         {

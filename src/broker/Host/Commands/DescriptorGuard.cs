@@ -7,14 +7,24 @@ using Milena.Storage;
 
 namespace Milena.Host.Commands;
 
-/// <summary>Turns on the <see cref="DescriptorReserve"/> in the process of a node, and keeps the loading of code from using it up.</summary>
+/// <summary>
+/// Turns on the <see cref="DescriptorReserve"/> in the process of a node, and keeps the loading of code from using it
+/// up.
+/// </summary>
 internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
 {
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>What a broker needs only for its first partition, or its first batch of a codec.</summary>
     private static readonly string[] LateAssemblies =
-        ["Akka.Persistence", "K4os.Compression.LZ4", "K4os.Hash.xxHash", "Snappier", "ZstdSharp", "System.Runtime.CompilerServices.Unsafe"];
+        [
+            "Akka.Persistence",
+            "K4os.Compression.LZ4",
+            "K4os.Hash.xxHash",
+            "Snappier",
+            "ZstdSharp",
+            "System.Runtime.CompilerServices.Unsafe",
+        ];
 
     private readonly ILogger _log;
     private readonly CancellationToken _stopping;
@@ -53,7 +63,9 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
         DescriptorReserve.Owner = null;
     }
 
-    /// <summary>No reserve helps when the whole system is out of descriptors, and the broker must outlast that too.</summary>
+    /// <summary>
+    /// No reserve helps when the whole system is out of descriptors, and the broker must outlast that too.
+    /// </summary>
     private static void PreloadLateAssemblies()
     {
         foreach (var name in LateAssemblies)
@@ -66,7 +78,9 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
         Compression.Compress(CompressionCodec.Gzip, level: 1, [0], compressed);
     }
 
-    /// <summary>.NET has no event before a load. So a thread that has loaded one assembly waits here until its next is safe.</summary>
+    /// <summary>
+    /// .NET has no event before a load. So a thread that has loaded one assembly waits here until its next is safe.
+    /// </summary>
     private void WaitForReserve(object? sender, AssemblyLoadEventArgs loaded)
     {
         while (!DescriptorReserve.TryRestore(DescriptorReserve.Minimum) && !_stopping.IsCancellationRequested)
@@ -75,7 +89,9 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Nearly all {Limit} file descriptors are in use. New connections, and code that is"
-        + " not loaded yet, wait until others close. Raise the limit with ulimit -n")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Nearly all {Limit} file descriptors are in use. New connections, and code that is"
+            + " not loaded yet, wait until others close. Raise the limit with ulimit -n")]
     private static partial void DescriptorsShort(ILogger log, int limit);
 }

@@ -13,7 +13,9 @@ public static class NodeRun
     /// <param name="IsFirst">False when the node has started again within its process.</param>
     public sealed record Served(MilenaNode Node, NodeConfiguration Configuration, Uri? Health, bool IsFirst);
 
-    /// <param name="serve">Called each time that the node can be used. What it returns is disposed before the node ends.</param>
+    /// <param name="serve">
+    /// Called each time that the node can be used. What it returns is disposed before the node ends.
+    /// </param>
     /// <param name="stopping">Stops the node, as SIGINT and SIGTERM do.</param>
     /// <returns>The program's exit code.</returns>
     /// <exception cref="StartupException">The node could not be started.</exception>
@@ -31,9 +33,12 @@ public static class NodeRun
 
         var hasServed = false;
         using var telemetry = TelemetryExport.Start(configuration);
-        using var logs = new StandardErrorLogs(configuration.Logging.Level, TimeProvider.System, configuration.Logging.Format, telemetry?.Logs);
+        using var logs = new StandardErrorLogs(
+            configuration.Logging.Level, TimeProvider.System, configuration.Logging.Format, telemetry?.Logs);
         configuration.Logging.ApplyTo(logs.Levels);
-        using var exportFailureListener = telemetry is null ? null : new ExportFailureListener(logs.CreateLogger(NodeLog.Category));
+        using var exportFailureListener = telemetry is null
+            ? null
+            : new ExportFailureListener(logs.CreateLogger(NodeLog.Category));
         try
         {
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(stopping);
@@ -84,7 +89,8 @@ public static class NodeRun
             return hasServed ? ExitCodes.Failure : ExitCodes.Usage;
         }
 
-        async Task<IAsyncDisposable?> ServeIfRunningAsync(MilenaNode node, HealthEndpoints? health, CancellationToken token)
+        async Task<IAsyncDisposable?> ServeIfRunningAsync(
+            MilenaNode node, HealthEndpoints? health, CancellationToken token)
         {
             if (node.Ended.IsCompleted)
             {
@@ -109,7 +115,8 @@ public static class NodeRun
     }
 
     /// <returns>Null if the node has no address for metrics and health.</returns>
-    private static async Task<HealthEndpoints?> StartHealthEndpointsAsync(NodeConfiguration configuration, StandardErrorLogs logs)
+    private static async Task<HealthEndpoints?> StartHealthEndpointsAsync(
+        NodeConfiguration configuration, StandardErrorLogs logs)
     {
         if (configuration.MetricsListen is not { } address)
         {

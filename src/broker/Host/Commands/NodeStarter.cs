@@ -29,13 +29,17 @@ internal sealed partial class NodeStarter(NodeConfiguration configuration, ILogg
             catch (Exception error) when (IsTransientShortage(error))
             {
                 var log = logs.CreateLogger(NodeLog.Category);
-                StartPostponed(log, configuration.DataDirectory, RetryDelay.TotalSeconds, error.GetBaseException().Message);
+                StartPostponed(
+                    log, configuration.DataDirectory, RetryDelay.TotalSeconds, error.GetBaseException().Message);
                 await Task.Delay(RetryDelay, stopping);
             }
         }
     }
 
-    /// <summary>If descriptors or memory do not suffice for the first start, the limits of the process are too low, and waiting is no use.</summary>
+    /// <summary>
+    /// If descriptors or memory do not suffice for the first start, the limits of the process are too low, and waiting
+    /// is no use.
+    /// </summary>
     private bool IsTransientShortage(Exception error) => Shortages.Classify(error) switch
     {
         Shortage.None => false,

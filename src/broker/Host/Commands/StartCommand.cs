@@ -54,6 +54,7 @@ public sealed partial class StartCommand(IReadOnlyList<NodeModule> modules) : IC
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The node is ready, but cannot write to standard output: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The node is ready, but cannot write to standard output: {Reason}")]
     private static partial void BannerLost(ILogger log, string reason);
 }

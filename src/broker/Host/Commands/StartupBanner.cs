@@ -31,11 +31,13 @@ internal static class StartupBanner
         }
         else
         {
-            var listeners = node.Bound.Select(bound => $"{bound.Listener.Name} {bound.Listener.Bind with { Port = bound.Port }}");
+            var listeners = node.Bound.Select(
+                bound => $"{bound.Listener.Name} {bound.Listener.Bind with { Port = bound.Port }}");
             yield return ("Kafka clients", string.Join(", ", listeners));
         }
 
-        var browserEndpointsFirst = node.Context.All<IServiceEndpoint>().OrderBy(endpoint => !endpoint.Port.IsForBrowsers);
+        var browserEndpointsFirst = node.Context.All<IServiceEndpoint>()
+            .OrderBy(endpoint => !endpoint.Port.IsForBrowsers);
         foreach (var endpoint in browserEndpointsFirst)
         {
             var address = endpoint.Port.IsHttp ? FormatUrl(endpoint.Address) : endpoint.Address?.Authority;

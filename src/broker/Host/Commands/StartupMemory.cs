@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Host.Commands;
 
-/// <summary>Returns the garbage of a node's start to the system. An idle node allocates too little to cause a collection soon.</summary>
+/// <summary>
+/// Returns the garbage of a node's start to the system. An idle node allocates too little to cause a collection soon.
+/// </summary>
 internal static class StartupMemory
 {
     /// <summary>A node that has allocated more has data or traffic, and clients would notice the pause.</summary>
@@ -10,7 +12,10 @@ internal static class StartupMemory
 
     private const int FinalizerRuns = 3;
 
-    /// <summary>.NET frees its compiler's buffers if they are unused between two runs of the finalizer thread that are 2 s apart.</summary>
+    /// <summary>
+    /// .NET frees its compiler's buffers if they are unused between two runs of the finalizer thread that are 2 s
+    /// apart.
+    /// </summary>
     private static readonly TimeSpan FinalizerPause = TimeSpan.FromMilliseconds(2100);
 
     /// <summary>Call it only in a process that belongs to the node.</summary>

@@ -6,7 +6,10 @@ using Milena.Protocol;
 
 namespace Milena.Host.Commands;
 
-/// <summary>Runs code that the start needs later on a second core. A start is mostly loading and compiling, one step after the other.</summary>
+/// <summary>
+/// Runs code that the start needs later on a second core. A start is mostly loading and compiling, one step after the
+/// other.
+/// </summary>
 /// <remarks>No step has an effect. Each must use only what an idle node or its first topic loads anyway.</remarks>
 internal static class StartupWarmup
 {
@@ -15,7 +18,8 @@ internal static class StartupWarmup
         if (Environment.ProcessorCount > 1)
         {
             // A failure here occurs again in the start itself, which reports it.
-            _ = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            _ = Task.Factory.StartNew(
+                Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
     }
 
@@ -43,9 +47,22 @@ internal static class StartupWarmup
         IMessage[] records =
         [
             new FeatureLevelRecord { Name = "warmup", FeatureLevel = 1 },
-            new RegisterBrokerRecord { BrokerId = 1, EndPoints = [new() { Name = "warmup" }], Features = [new() { Name = "warmup" }] },
+            new RegisterBrokerRecord
+            {
+                BrokerId = 1,
+                EndPoints = [new() { Name = "warmup" }],
+                Features = [new() { Name = "warmup" }],
+            },
             new TopicRecord { Name = "warmup", TopicId = topic },
-            new PartitionRecord { TopicId = topic, PartitionId = 0, Replicas = [1], Isr = [1], Leader = 1, Directories = [topic] },
+            new PartitionRecord
+            {
+                TopicId = topic,
+                PartitionId = 0,
+                Replicas = [1],
+                Isr = [1],
+                Leader = 1,
+                Directories = [topic],
+            },
             new ConfigRecord { ResourceType = 2, ResourceName = "warmup", Name = "retention.ms", Value = "1" },
         ];
         new MetadataStore().Apply(records, records.Length, epoch: 1, isSnapshot: false);

@@ -2,10 +2,14 @@ using System.Text;
 
 namespace Milena.Host.Commands;
 
-/// <summary>On Windows, .NET prints in the console's code page, which turns most of the world's letters into question marks.</summary>
+/// <summary>
+/// On Windows, .NET prints in the console's code page, which turns most of the world's letters into question marks.
+/// </summary>
 public static class WindowsConsole
 {
-    /// <summary>Shows all letters on the screen, and gives files and pipes the same bytes as on other systems.</summary>
+    /// <summary>
+    /// Shows all letters on the screen, and gives files and pipes the same bytes as on other systems.
+    /// </summary>
     public static void PrintUnicode()
     {
         // With UTF-8 here, .NET would change the code page, and it would stay changed in the user's shell.

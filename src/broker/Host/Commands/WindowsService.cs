@@ -7,10 +7,13 @@ using Milena.Host.Modules;
 
 namespace Milena.Host.Commands;
 
-/// <summary>Runs a node for the service manager of Windows, which tells it when to stop. <c>deploy/windows-service.ps1</c> installs it.</summary>
+/// <summary>
+/// Runs a node for the service manager of Windows, which tells it when to stop. <c>deploy/windows-service.ps1</c>
+/// installs it.
+/// </summary>
 /// <remarks>
-/// The service manager restarts a service whose process just exits, but not one that reports that it has stopped. So a failed node exits, and a
-/// misconfigured node reports a stop, because a restart would not help.
+/// The service manager restarts a service whose process just exits, but not one that reports that it has stopped. So a
+/// failed node exits, and a misconfigured node reports a stop, because a restart would not help.
 /// </remarks>
 [SupportedOSPlatform("windows")]
 public sealed class WindowsService : ServiceBase

@@ -2,7 +2,9 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Turns <c>group.consumer.assignors</c>, which may name Java classes, into the names of the built-in assignors.</summary>
+/// <summary>
+/// Turns <c>group.consumer.assignors</c>, which may name Java classes, into the names of the built-in assignors.
+/// </summary>
 internal static class AssignorSettings
 {
     private const string Setting = "group.consumer.assignors";
@@ -24,7 +26,10 @@ internal static class AssignorSettings
             return [];
         }
 
-        return [$"{Setting} is {kafka[Setting]} instead of {configured}: only the assignors uniform and range exist here"];
+        return
+        [
+            $"{Setting} is {kafka[Setting]} instead of {configured}: only the assignors uniform and range exist here",
+        ];
     }
 
     private static string? FindBuiltInAssignor(string name) => name switch

@@ -12,7 +12,8 @@ public sealed record AuditSettings(string Topic, AuditedKinds Events)
     internal static AuditSettings? Read(IReadOnlyDictionary<string, string> settings)
     {
         var events = AuditedKinds.None;
-        foreach (var name in SettingDefinition.SplitList(settings.GetValueOrDefault(NodeKeys.AuditEvents, "management")))
+        foreach (var name in SettingDefinition.SplitList(
+            settings.GetValueOrDefault(NodeKeys.AuditEvents, "management")))
         {
             events |= ParseEventKind(name);
         }
@@ -29,7 +30,8 @@ public sealed record AuditSettings(string Topic, AuditedKinds Events)
 
         if (TopicNames.IsInternal(topic))
         {
-            throw new StartupException($"'{topic}' is no value for {NodeKeys.AuditTopic}: the cluster needs that topic itself.");
+            throw new StartupException(
+                $"'{topic}' is no value for {NodeKeys.AuditTopic}: the cluster needs that topic itself.");
         }
 
         return new AuditSettings(topic, events);

@@ -6,11 +6,17 @@ namespace Milena.Host.Configuration;
 /// <param name="Gather">The least time between two responses to a follower that carry little; zero for none.</param>
 /// <param name="CachedBytes">As <see cref="Storage.LogEnvironment.CachedBytes"/>.</param>
 public sealed record BrokerLimits(
-    long MaxInFlightBytes, long MaxInFlightBytesPerConnection, int MaxInFlightRequests, TimeSpan Gather, long CachedBytes)
+    long MaxInFlightBytes,
+    long MaxInFlightBytesPerConnection,
+    int MaxInFlightRequests,
+    TimeSpan Gather,
+    long CachedBytes)
 {
     private const long MiB = 1 << 20;
 
-    /// <summary>A request's array may be twice its size, and a full heap fails all other work of the node too.</summary>
+    /// <summary>
+    /// A request's array may be twice its size, and a full heap fails all other work of the node too.
+    /// </summary>
     private static long DefaultMaxInFlightBytes => Math.Min(512 * MiB, ServiceMemory.HeapBytes / 8);
 
     /// <exception cref="StartupException">A value does not fit.</exception>

@@ -2,10 +2,15 @@ using Milena.Host.Modules;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>What the user typed after <c>milena</c>, as settings by HOCON path or Kafka key, in the order given.</summary>
+/// <summary>
+/// What the user typed after <c>milena</c>, as settings by HOCON path or Kafka key, in the order given.
+/// </summary>
 /// <param name="Modules">Those of the node that the arguments are for.</param>
 public sealed record CommandLine(
-    IReadOnlyList<NodeModule> Modules, string? ConfigFile, IReadOnlyList<KeyValuePair<string, string>> Settings, bool WantsHelp)
+    IReadOnlyList<NodeModule> Modules,
+    string? ConfigFile,
+    IReadOnlyList<KeyValuePair<string, string>> Settings,
+    bool WantsHelp)
 {
     private static readonly Dictionary<string, string> OwnOptions = new()
     {
@@ -51,7 +56,9 @@ public sealed record CommandLine(
           --help                      this text
         """;
 
-    /// <exception cref="StartupException">The arguments are not understood; the message says which, in one line.</exception>
+    /// <exception cref="StartupException">
+    /// The arguments are not understood; the message says which, in one line.
+    /// </exception>
     public static CommandLine Parse(IReadOnlyList<NodeModule> modules, IReadOnlyList<string> arguments)
     {
         var portOptions = modules
@@ -118,9 +125,11 @@ public sealed record CommandLine(
     }
 
     private static string FormatSectionPrefixes(IEnumerable<NodeModule> modules) =>
-        string.Join(", ", modules.SelectMany(module => module.Sections).Select(section => section.Prefix).Prepend("akka."));
+        string.Join(
+            ", ", modules.SelectMany(module => module.Sections).Select(section => section.Prefix).Prepend("akka."));
 
-    private static (string Name, string Value) ReadOption(IReadOnlyList<string> arguments, Dictionary<string, string> options, ref int position)
+    private static (string Name, string Value) ReadOption(
+        IReadOnlyList<string> arguments, Dictionary<string, string> options, ref int position)
     {
         var argument = arguments[position];
         var equals = argument.IndexOf('=');

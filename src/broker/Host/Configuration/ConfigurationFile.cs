@@ -9,14 +9,17 @@ using Milena.Wire;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>The contents of a configuration file, in HOCON or, if its name ends in <c>.properties</c>, in Kafka's format.</summary>
+/// <summary>
+/// The contents of a configuration file, in HOCON or, if its name ends in <c>.properties</c>, in Kafka's format.
+/// </summary>
 /// <param name="Settings">By HOCON path or Kafka key, as on the command line.</param>
 /// <param name="OfAkka">The file's block <c>akka</c>.</param>
 /// <param name="Warnings">
-/// A sentence for each value that a later line replaces, and for each unknown key of a properties file. Kafka accepts unknown keys too, because its
-/// plug-ins have their own.
+/// A sentence for each value that a later line replaces, and for each unknown key of a properties file. Kafka accepts
+/// unknown keys too, because its plug-ins have their own.
 /// </param>
-internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<string, string>> Settings, Config OfAkka, IReadOnlyList<string> Warnings)
+internal sealed partial record ConfigurationFile(
+    IReadOnlyList<KeyValuePair<string, string>> Settings, Config OfAkka, IReadOnlyList<string> Warnings)
 {
     private const string KafkaExtension = ".properties";
     private const string KafkaBlock = "kafka";
@@ -32,7 +35,9 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
     public static ConfigurationFile Read(string path, SettingNames names, Func<string, string?> findVariable)
     {
         var text = ReadText(path, out var notice);
-        var hasBlocks = HoconBlock().Matches(text).Any(block => names.Blocks.Append(AkkaBlock).Contains(block.Groups[1].Value));
+        var hasBlocks = HoconBlock()
+            .Matches(text)
+            .Any(block => names.Blocks.Append(AkkaBlock).Contains(block.Groups[1].Value));
         if (path.EndsWith(KafkaExtension, StringComparison.OrdinalIgnoreCase) && !hasBlocks)
         {
             return ReadProperties(path, text, names) with { Notice = notice };
@@ -41,7 +46,9 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         return ReadHocon(path, text, names, findVariable) with { Notice = notice };
     }
 
-    /// <summary>Unicode if the file is valid or has a byte order mark; else Latin-1, as Kafka reads its files.</summary>
+    /// <summary>
+    /// Unicode if the file is valid or has a byte order mark; else Latin-1, as Kafka reads its files.
+    /// </summary>
     /// <remarks>No other code page is guessed, because the file has passwords.</remarks>
     private static string ReadText(string path, out string? notice)
     {
@@ -108,7 +115,8 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
     }
 
-    private static ConfigurationFile ReadHocon(string path, string text, SettingNames names, Func<string, string?> findVariable)
+    private static ConfigurationFile ReadHocon(
+        string path, string text, SettingNames names, Func<string, string?> findVariable)
     {
         try
         {
@@ -125,7 +133,9 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
         }
         catch (FormatException e)
         {
-            var advice = HoconBlock().IsMatch(text) ? "" : $" Where the file is one of Kafka's, let its name end in {KafkaExtension}.";
+            var advice = HoconBlock().IsMatch(text)
+                ? ""
+                : $" Where the file is one of Kafka's, let its name end in {KafkaExtension}.";
             throw new StartupException($"The configuration file {path} cannot be used: {e.Message}{advice}");
         }
     }
@@ -160,7 +170,8 @@ internal sealed partial record ConfigurationFile(IReadOnlyList<KeyValuePair<stri
             if (file.Root.Fields.GetValueOrDefault(name) is Value.Object block)
             {
                 var prefix = name == KafkaBlock ? "" : $"{name}.";
-                settings.AddRange(file.Flatten(block).Select(leaf => KeyValuePair.Create(prefix + leaf.Key, leaf.Value)));
+                settings.AddRange(
+                    file.Flatten(block).Select(leaf => KeyValuePair.Create(prefix + leaf.Key, leaf.Value)));
             }
         }
 

@@ -26,7 +26,9 @@ public sealed class GivenSettings
     {
         _names = new SettingNames(commandLine.Modules);
         _sections = _names.Sections.ToDictionary(section => section.Name, _ => new Dictionary<string, string>());
-        File = commandLine.ConfigFile is { } path ? ConfigurationFile.Read(path, _names, FindVariable) : ConfigurationFile.None;
+        File = commandLine.ConfigFile is { } path
+            ? ConfigurationFile.Read(path, _names, FindVariable)
+            : ConfigurationFile.None;
         Warnings = [.. File.Warnings];
         AddSettings(File.Settings);
         var unrecognizedVariables = AddEnvironmentVariables(environment);
@@ -58,7 +60,8 @@ public sealed class GivenSettings
     internal ConfigurationFile File { get; }
 
     internal Config Akka => ConfigurationFactory
-        .ParseString(string.Join('\n', _akka.Select(setting => $"{setting.Key} = \"{setting.Value.Replace("\"", "\\\"")}\"")))
+        .ParseString(
+            string.Join('\n', _akka.Select(setting => $"{setting.Key} = \"{setting.Value.Replace("\"", "\\\"")}\"")))
         .WithFallback(File.OfAkka);
 
     /// <summary>The ports that are switched on, by their keys.</summary>
@@ -181,7 +184,9 @@ public sealed class GivenSettings
             {
                 AddNodeSetting(own, value);
             }
-            else if (_names.Sections.FirstOrDefault(section => variable.StartsWith(section.VariablePrefix, StringComparison.Ordinal)) is { } matchingSection)
+            else if (_names.Sections.FirstOrDefault(
+                section =>
+                    variable.StartsWith(section.VariablePrefix, StringComparison.Ordinal)) is { } matchingSection)
             {
                 var name = SettingNames.ToSettingName(variable[matchingSection.VariablePrefix.Length..]);
                 _sections[matchingSection.Name][name] = value;
@@ -196,7 +201,9 @@ public sealed class GivenSettings
         return unrecognized;
     }
 
-    /// <summary>Whether a substitution reads a variable, or a reference to a provider such as <c>${env:NAME}</c>.</summary>
+    /// <summary>
+    /// Whether a substitution reads a variable, or a reference to a provider such as <c>${env:NAME}</c>.
+    /// </summary>
     private bool IsVariableReferenced(string variable) => _substituted.Contains(variable)
         || Kafka.Values.Concat(Own.Values).Any(value => value.Contains($":{variable}}}", StringComparison.Ordinal));
 

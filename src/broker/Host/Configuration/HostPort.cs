@@ -8,7 +8,10 @@ namespace Milena.Host.Configuration;
 /// <summary>A host name or address, and a port.</summary>
 public sealed record HostPort(string Host, int Port)
 {
-    /// <summary>True if no setting names the host. It is no part of equality: a setting that repeats a default address changes nothing.</summary>
+    /// <summary>
+    /// True if no setting names the host. It is no part of equality: a setting that repeats a default address changes
+    /// nothing.
+    /// </summary>
     internal bool IsDefaultHost { get; init; }
 
     public static HostPort Parse(string text, string setting)
@@ -32,8 +35,9 @@ public sealed record HostPort(string Host, int Port)
     }
 
     /// <summary>
-    /// The address to bind. An empty host is every address of the machine, in IPv6 too where it has that; 0.0.0.0 is every IPv4 address.
-    /// The default host and localhost are both loopback addresses; 127.0.0.1 in a setting is that address alone, as in Kafka.
+    /// The address to bind. An empty host is every address of the machine, in IPv6 too where it has that; 0.0.0.0 is
+    /// every IPv4 address. The default host and localhost are both loopback addresses; 127.0.0.1 in a setting is that
+    /// address alone, as in Kafka.
     /// </summary>
     /// <exception cref="StartupException">The name has no address.</exception>
     public IPEndPoint ToEndPoint()
@@ -58,7 +62,8 @@ public sealed record HostPort(string Host, int Port)
         try
         {
             var addresses = Dns.GetHostAddresses(Host);
-            var ipv4Address = addresses.FirstOrDefault(candidate => candidate.AddressFamily == AddressFamily.InterNetwork);
+            var ipv4Address = addresses.FirstOrDefault(
+                candidate => candidate.AddressFamily == AddressFamily.InterNetwork);
             return new IPEndPoint(ipv4Address ?? addresses[0], Port);
         }
         catch (SocketException e)
@@ -73,5 +78,6 @@ public sealed record HostPort(string Host, int Port)
 
     public override int GetHashCode() => HashCode.Combine(Host, Port);
 
-    public override string ToString() => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
+    public override string ToString() =>
+        Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }

@@ -4,7 +4,9 @@ using Milena.Settings;
 namespace Milena.Host.Configuration;
 
 /// <summary>What all HTTP services of a node share.</summary>
-/// <param name="Authentication">How clients may log in: <c>basic</c>, <c>bearer</c> or both. Empty where they need not.</param>
+/// <param name="Authentication">
+/// How clients may log in: <c>basic</c>, <c>bearer</c> or both. Empty where they need not.
+/// </param>
 public sealed record HttpSettings(IReadOnlyList<string> Authentication, bool HasTls)
 {
     /// <inheritdoc cref="Http.HttpSecurity.AllowedHosts"/>

@@ -21,7 +21,8 @@ internal static partial class IdleSettings
 
     public static void Log(NodeConfiguration configuration, ILogger logger)
     {
-        foreach (var name in configuration.Kafka.SetNames.Where(ReplacedSettings.ContainsKey).Order(StringComparer.Ordinal))
+        foreach (var name in configuration.Kafka.SetNames.Where(ReplacedSettings.ContainsKey)
+            .Order(StringComparer.Ordinal))
         {
             HasNoEffect(logger, name, ReplacedSettings[name]);
         }
@@ -52,7 +53,9 @@ internal static partial class IdleSettings
         }
     }
 
-    /// <summary>Logs each setting without effect that is set for this broker, or for all brokers, at run time.</summary>
+    /// <summary>
+    /// Logs each setting without effect that is set for this broker, or for all brokers, at run time.
+    /// </summary>
     public static void Watch(MetadataStore metadata, int nodeId, ILogger logger)
     {
         ConfigResource[] resources = [ConfigResource.Broker(nodeId), ConfigResource.AllBrokers];
@@ -63,7 +66,8 @@ internal static partial class IdleSettings
             {
                 foreach (var (name, _) in change.Image.ConfigOf(resource).Except(previousImage.ConfigOf(resource)))
                 {
-                    if (SettingsWithoutEffect.ExplainAtRunTime(name, isOfOneBroker: resource != ConfigResource.AllBrokers) is { } reason)
+                    if (SettingsWithoutEffect.ExplainAtRunTime(
+                        name, isOfOneBroker: resource != ConfigResource.AllBrokers) is { } reason)
                     {
                         IsOnlyStored(logger, name, reason);
                     }
@@ -84,7 +88,8 @@ internal static partial class IdleSettings
     [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} has no effect: {Reason}")]
     private static partial void HasNoEffect(ILogger log, string name, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "These settings have no effect in this version of Milena: {Names}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "These settings have no effect in this version of Milena: {Names}")]
     private static partial void HaveNoEffect(ILogger log, string names);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A setting is ignored. {Sentence}")]

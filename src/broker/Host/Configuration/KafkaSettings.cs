@@ -40,7 +40,8 @@ internal static class KafkaSettings
             throw new StartupException("No data directory is named: --data, or log.dirs, is empty.");
         }
 
-        if (kafka.TryGetValue(CordonedLogDirs.Setting, out var cordoned) && CordonedLogDirs.Check(cordoned, directories) is { } cordonError)
+        if (kafka.TryGetValue(CordonedLogDirs.Setting, out var cordoned)
+            && CordonedLogDirs.Check(cordoned, directories) is { } cordonError)
         {
             throw new StartupException(cordonError);
         }
@@ -52,7 +53,9 @@ internal static class KafkaSettings
     /// <returns><see cref="NodeIdDecision.NoId"/> for <c>auto</c>.</returns>
     public static int ReadNodeId(GivenSettings given)
     {
-        var kafkaNodeId = given.Kafka.TryGetValue("node.id", out var id) ? int.Parse(id, CultureInfo.InvariantCulture) : 1;
+        var kafkaNodeId = given.Kafka.TryGetValue("node.id", out var id)
+            ? int.Parse(id, CultureInfo.InvariantCulture)
+            : 1;
         if (given.Own.GetValueOrDefault(NodeKeys.NodeId) == "auto")
         {
             return NodeIdDecision.NoId;
@@ -85,7 +88,8 @@ internal static class KafkaSettings
             .Select(address => HostPort.Parse(address, NodeKeys.Join)).Distinct().ToList();
         if (addresses.Find(address => address.Port == 0 || address.IsWildcard) is { } unreachable)
         {
-            throw new StartupException($"'{unreachable}' in {NodeKeys.Join} is no address that a node can be reached at.");
+            throw new StartupException(
+                $"'{unreachable}' in {NodeKeys.Join} is no address that a node can be reached at.");
         }
 
         if (addresses.Count == 0)
@@ -138,7 +142,10 @@ internal static class KafkaSettings
     private static bool HasUserAfterComma(string entry) =>
         entry.Split(',').Skip(1).Any(part => part.TrimStart().StartsWith("User:", StringComparison.Ordinal));
 
-    /// <summary>Refuses a file that lists several controllers while <c>--join</c> is missing: each node would start a cluster of its own.</summary>
+    /// <summary>
+    /// Refuses a file that lists several controllers while <c>--join</c> is missing: each node would start a cluster of
+    /// its own.
+    /// </summary>
     private static void RequireSingleNode(Dictionary<string, string> kafka)
     {
         foreach (var setting in new[] { "controller.quorum.voters", "controller.quorum.bootstrap.servers" })

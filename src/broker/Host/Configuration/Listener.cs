@@ -4,7 +4,9 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>One Kafka listener: its name, its bound address, its advertised address and its security protocol.</summary>
+/// <summary>
+/// One Kafka listener: its name, its bound address, its advertised address and its security protocol.
+/// </summary>
 public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, short SecurityProtocol)
 {
     /// <summary>The security protocols, indexed by Kafka's numbers.</summary>
@@ -25,20 +27,23 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
     public static IReadOnlyList<Listener> Parse(string? listen, IReadOnlyDictionary<string, string> kafka)
     {
         var protocols = ParseProtocolMap(
-            kafka.GetValueOrDefault("listener.security.protocol.map") ?? SettingTable.Broker.Find("listener.security.protocol.map")!.Default!);
+            kafka.GetValueOrDefault("listener.security.protocol.map")
+                ?? SettingTable.Broker.Find("listener.security.protocol.map")!.Default!);
         // Kafka's controller listeners are skipped: here the quorum has its own address.
         var controllers = SettingDefinition.SplitList(kafka.GetValueOrDefault("controller.listener.names") ?? "")
             .Select(name => name.ToUpperInvariant())
             .ToHashSet();
         var bound = ParseBindAddresses(listen, kafka, controllers);
-        var advertised = ParseListenerList(kafka.GetValueOrDefault("advertised.listeners") ?? "", "advertised.listeners", controllers)
+        var advertised = ParseListenerList(
+            kafka.GetValueOrDefault("advertised.listeners") ?? "", "advertised.listeners", controllers)
             .ToDictionary(entry => entry.Name, entry => entry.Address);
         var listeners = new List<Listener>();
         foreach (var (name, address) in bound)
         {
             if (name == BrokerEndPoint.ClusterListener)
             {
-                throw new StartupException($"The listener name {name} is taken: under it a node is known to the others.");
+                throw new StartupException(
+                    $"The listener name {name} is taken: under it a node is known to the others.");
             }
 
             var protocol = Array.IndexOf(Protocols, protocols.GetValueOrDefault(name, name));
@@ -60,7 +65,8 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
 
         if (listeners.Count <= 0)
         {
-            throw new StartupException("listeners has none for clients, and a node needs one, such as PLAINTEXT://127.0.0.1:9092.");
+            throw new StartupException(
+                "listeners has none for clients, and a node needs one, such as PLAINTEXT://127.0.0.1:9092.");
         }
 
         return listeners;
@@ -82,11 +88,14 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
         return [("PLAINTEXT", new HostPort("127.0.0.1", 9092) { IsDefaultHost = true })];
     }
 
-    /// <summary>Replaces a wildcard with the machine's full name. Environment.MachineName ends at its first dot.</summary>
+    /// <summary>
+    /// Replaces a wildcard with the machine's full name. Environment.MachineName ends at its first dot.
+    /// </summary>
     private static HostPort GetDefaultAdvertisedAddress(HostPort bind) =>
         bind.IsWildcard ? bind with { Host = Dns.GetHostName() } : bind;
 
-    private static List<(string Name, HostPort Address)> ParseListenerList(string text, string setting, HashSet<string> controllers)
+    private static List<(string Name, HostPort Address)> ParseListenerList(
+        string text, string setting, HashSet<string> controllers)
     {
         var entries = SettingDefinition.SplitList(text)
             .Select(item => ParseListenerEntry(item, setting))
@@ -94,7 +103,8 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
             .ToList();
         if (entries.CountBy(entry => entry.Name).FirstOrDefault(pair => pair.Value > 1).Key is { } duplicateName)
         {
-            throw new StartupException($"{setting} has the listener {duplicateName} twice: every listener needs a name of its own.");
+            throw new StartupException(
+                $"{setting} has the listener {duplicateName} twice: every listener needs a name of its own.");
         }
 
         return entries;
@@ -114,7 +124,8 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
     private static Dictionary<string, string> ParseProtocolMap(string text)
     {
         var protocols = new Dictionary<string, string>();
-        foreach (var pair in SettingDefinition.SplitList(text).Select(pair => pair.Split(':', 2, StringSplitOptions.TrimEntries)))
+        foreach (var pair in SettingDefinition.SplitList(text)
+            .Select(pair => pair.Split(':', 2, StringSplitOptions.TrimEntries)))
         {
             protocols[pair[0].ToUpperInvariant()] = pair[^1].ToUpperInvariant();
         }

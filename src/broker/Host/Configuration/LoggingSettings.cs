@@ -4,8 +4,11 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <param name="Loggers">The loggers that start with another level, as in <c>Milena.Storage=DEBUG,Milena.Network=WARN</c>.</param>
-internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOnlyList<(string Logger, LogLevel Level)> Loggers)
+/// <param name="Loggers">
+/// The loggers that start with another level, as in <c>Milena.Storage=DEBUG,Milena.Network=WARN</c>.
+/// </param>
+internal sealed record LoggingSettings(
+    LogLevel Level, LogFormat Format, IReadOnlyList<(string Logger, LogLevel Level)> Loggers)
 {
     /// <summary>Kafka's names, indexed by <see cref="LogLevel"/>.</summary>
     private static readonly string[] LevelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
@@ -18,7 +21,8 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
         {
             null or "text" => LogFormat.Text,
             "json" => LogFormat.Json,
-            var other => throw new StartupException($"'{other}' is no value for {NodeKeys.LogFormat}: it takes text or json."),
+            var other =>
+                throw new StartupException($"'{other}' is no value for {NodeKeys.LogFormat}: it takes text or json."),
         };
         var loggers = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.Loggers, "")).Select(ParseLoggerLevel);
         return new LoggingSettings(level, format, [.. loggers]);
@@ -32,7 +36,9 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
         }
     }
 
-    /// <summary>Takes Kafka's names and those of .NET. Another name is only a warning, because released versions start with it.</summary>
+    /// <summary>
+    /// Takes Kafka's names and those of .NET. Another name is only a warning, because released versions start with it.
+    /// </summary>
     private static LogLevel ParseLevel(string name, Action<string> warn)
     {
         if (FindKafkaLevel(name) is { } kafkaLevel)
@@ -61,7 +67,8 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
             return (logger, level);
         }
 
-        throw new StartupException($"'{entry}' is no value for {NodeKeys.Loggers}: it takes LOGGER=LEVEL, with {string.Join(", ", LevelNames)}.");
+        throw new StartupException(
+            $"'{entry}' is no value for {NodeKeys.Loggers}: it takes LOGGER=LEVEL, with {string.Join(", ", LevelNames)}.");
     }
 
     private static LogLevel? FindKafkaLevel(string name)

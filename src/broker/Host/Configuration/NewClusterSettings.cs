@@ -20,12 +20,16 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
         return new NewClusterSettings(clusterId, features, initialUser);
     }
 
-    /// <summary>Takes more than Kafka's UUIDs, as Kafka does, but nothing that needs escaping in files and in the paths of the REST proxy.</summary>
+    /// <summary>
+    /// Takes more than Kafka's UUIDs, as Kafka does, but nothing that needs escaping in files and in the paths of the
+    /// REST proxy.
+    /// </summary>
     private static string ValidateClusterId(string id)
     {
         if (id.Length > 255 || !id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '='))
         {
-            throw new StartupException($"'{id}' is no value for {NodeKeys.ClusterId}: it takes up to 255 letters, digits, '-', '_' and '='.");
+            throw new StartupException(
+                $"'{id}' is no value for {NodeKeys.ClusterId}: it takes up to 255 letters, digits, '-', '_' and '='.");
         }
 
         return id;

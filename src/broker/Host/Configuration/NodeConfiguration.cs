@@ -10,7 +10,9 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Everything a node is started with: file, environment and command line laid over the defaults, checked once.</summary>
+/// <summary>
+/// Everything a node is started with: file, environment and command line laid over the defaults, checked once.
+/// </summary>
 public sealed record NodeConfiguration
 {
     private readonly List<object> _moduleSettings;
@@ -27,13 +29,15 @@ public sealed record NodeConfiguration
         DataDirectory = given.DataDirectory;
         Join = hasBroker ? KafkaSettings.ReadJoinAddresses(given) : [];
         Listeners = hasBroker ? Listener.Parse(settings.GetValueOrDefault(NodeKeys.Listen), given.Kafka) : [];
-        ClusterListen = HostPort.Parse(settings.GetValueOrDefault(NodeKeys.ClusterListen, "127.0.0.1:4053"), NodeKeys.ClusterListen);
+        ClusterListen = HostPort.Parse(
+            settings.GetValueOrDefault(NodeKeys.ClusterListen, "127.0.0.1:4053"), NodeKeys.ClusterListen);
         if (settings.TryGetValue(NodeKeys.QuorumListen, out var quorum))
         {
             QuorumListen = HostPort.Parse(quorum, NodeKeys.QuorumListen);
         }
 
-        MetricsListen = ServiceAddress.Parse(settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
+        MetricsListen = ServiceAddress.Parse(
+            settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
         ClusterTls = settings.Flag(NodeKeys.ClusterTls, false);
         AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, true);
         Tier = KafkaSettings.ReadTier(given);
@@ -65,7 +69,8 @@ public sealed record NodeConfiguration
         Addresses = given.Addresses;
         if (!hasBroker && Addresses.Count == 0)
         {
-            throw new StartupException($"This node would serve nothing: it lacks the role '{NodeRoles.Broker}', and each address is switched off.");
+            throw new StartupException(
+                $"This node would serve nothing: it lacks the role '{NodeRoles.Broker}', and each address is switched off.");
         }
 
         _moduleSettings = [.. modules.Select(module => module.ReadSettings(given)).OfType<object>()];
@@ -74,7 +79,9 @@ public sealed record NodeConfiguration
 
     public IReadOnlyList<NodeModule> Modules { get; }
 
-    /// <summary>The broker's id; <see cref="NodeIdDecision.NoId"/> for <c>auto</c>, until the node has found its cluster.</summary>
+    /// <summary>
+    /// The broker's id; <see cref="NodeIdDecision.NoId"/> for <c>auto</c>, until the node has found its cluster.
+    /// </summary>
     public int NodeId { get; private init; }
 
     /// <summary>One or more directories, with commas in between.</summary>
@@ -194,7 +201,8 @@ public sealed record NodeConfiguration
 
     /// <exception cref="InvalidOperationException">The node lacks the module that reads these settings.</exception>
     public T SettingsOf<T>()
-        where T : class => FindSettings<T>() ?? throw new InvalidOperationException($"No module of this node reads {typeof(T).Name}.");
+        where T : class =>
+            FindSettings<T>() ?? throw new InvalidOperationException($"No module of this node reads {typeof(T).Name}.");
 
     /// <summary>The configuration of a node that has learned its id.</summary>
     internal NodeConfiguration WithNodeId(int id)

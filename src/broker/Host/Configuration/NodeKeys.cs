@@ -2,7 +2,9 @@ using Milena.Host.Modules;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>The host's own settings. Everything that Kafka has a name for stands under <c>kafka</c> with that name.</summary>
+/// <summary>
+/// The host's own settings. Everything that Kafka has a name for stands under <c>kafka</c> with that name.
+/// </summary>
 public static class NodeKeys
 {
     public const string NodeId = "milena.node-id";
@@ -17,7 +19,9 @@ public static class NodeKeys
     public const string QuorumListen = "milena.quorum-listen";
     public const string MetricsListen = "milena.metrics-listen";
 
-    /// <summary>The settings of a Kafka client, with which a node without the broker role reaches its cluster.</summary>
+    /// <summary>
+    /// The settings of a Kafka client, with which a node without the broker role reaches its cluster.
+    /// </summary>
     public static SettingSection Client { get; } = new("milena.client");
 
     public const string BootstrapServers = "milena.client.bootstrap.servers";
@@ -68,14 +72,19 @@ public static class NodeKeys
     public static IReadOnlyList<string> All { get; } =
     [
         AddScram, ReleaseVersion, Features, ClusterId, ServiceMemory,
-        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig, PortableSockets,
-        MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve, TierUrl, .. TierSettings.Keys,
-        LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts, AuditTopic, AuditEvents,
+        NodeId, Data, Listen, ClusterListen, Join, QuorumListen, MetricsListen, Roles, BootstrapServers, ClientConfig,
+        PortableSockets,
+        MaxInFlightBytes, MaxInFlightBytesPerConnection, MaxInFlightRequests, GatherMs, CachedBytes, DiskReserve,
+        TierUrl, .. TierSettings.Keys,
+        LogLevel, LogFormat, Loggers, AllowOpenListeners, ClusterTls, HttpAuthentication, HttpTls, HttpAllowedHosts,
+        AuditTopic, AuditEvents,
         .. DurabilitySettings.Keys,
     ];
 }
 
-/// <summary>The configuration cannot be used. The message is one line that says what to do; no stack trace helps the user.</summary>
+/// <summary>
+/// The configuration cannot be used. The message is one line that says what to do; no stack trace helps the user.
+/// </summary>
 public sealed class StartupException : Exception
 {
     public StartupException(string message)

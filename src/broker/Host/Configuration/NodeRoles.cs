@@ -21,7 +21,8 @@ internal static class NodeRoles
         var availableRoles = $"The roles of a node are {string.Join(", ", known)}.";
         if (roles.FirstOrDefault(role => !known.Contains(role, StringComparer.OrdinalIgnoreCase)) is { } unknown)
         {
-            throw new StartupException($"Unknown role '{unknown}' in {NodeKeys.Roles}. {availableRoles}{Hints.For(unknown, known)}");
+            throw new StartupException(
+                $"Unknown role '{unknown}' in {NodeKeys.Roles}. {availableRoles}{Hints.For(unknown, known)}");
         }
 
         if (roles.Count <= 0)

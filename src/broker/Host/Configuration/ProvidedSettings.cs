@@ -4,7 +4,9 @@ using Milena.Wire;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Resolves references to <c>config.providers</c> in a node's settings, and redacts the values from messages.</summary>
+/// <summary>
+/// Resolves references to <c>config.providers</c> in a node's settings, and redacts the values from messages.
+/// </summary>
 internal sealed class ProvidedSettings
 {
     private readonly Redactor _redactor = new();
@@ -14,9 +16,13 @@ internal sealed class ProvidedSettings
     public IEnumerable<string> Notices => _notices.Distinct();
 
     /// <summary>Replaces the references in Kafka's settings and in Milena's own.</summary>
-    /// <exception cref="StartupException">A provider is unknown, or a secret is missing or does not fit its setting.</exception>
+    /// <exception cref="StartupException">
+    /// A provider is unknown, or a secret is missing or does not fit its setting.
+    /// </exception>
     public static ProvidedSettings Substitute(
-        Dictionary<string, string> kafka, Dictionary<string, string> own, IEnumerable<KeyValuePair<string, string>> environment)
+        Dictionary<string, string> kafka,
+        Dictionary<string, string> own,
+        IEnumerable<KeyValuePair<string, string>> environment)
     {
         var provided = new ProvidedSettings();
         if (kafka.ContainsKey(SecretProviders.Setting))
@@ -30,7 +36,10 @@ internal sealed class ProvidedSettings
     /// <summary>The message without the provided values.</summary>
     public string Hide(string message) => _redactor.HideKnown(message);
 
-    private void ResolveReferences(Dictionary<string, string> kafka, Dictionary<string, string> own, IEnumerable<KeyValuePair<string, string>> environment)
+    private void ResolveReferences(
+        Dictionary<string, string> kafka,
+        Dictionary<string, string> own,
+        IEnumerable<KeyValuePair<string, string>> environment)
     {
         var currentKey = SecretProviders.Setting;
         try

@@ -1,7 +1,9 @@
 namespace Milena.Host.Configuration;
 
 /// <summary>Where a node serves an API over HTTP.</summary>
-/// <param name="IsDefault">True if no setting names the address. If a default address is taken, the node runs without the API.</param>
+/// <param name="IsDefault">
+/// True if no setting names the address. If a default address is taken, the node runs without the API.
+/// </param>
 public sealed record ServiceAddress(HostPort Address, bool IsDefault)
 {
     /// <summary>The value that switches an API off; an empty one does so too.</summary>

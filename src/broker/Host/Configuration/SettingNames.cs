@@ -11,7 +11,10 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     private readonly Dictionary<string, string> _aliases = modules.SelectMany(module => module.Aliases).ToDictionary();
 
     private readonly List<string> _keys =
-        [.. NodeKeys.All, .. modules.SelectMany(module => module.Ports.Select(port => port.Setting).Concat(module.Keys))];
+        [
+            .. NodeKeys.All,
+            .. modules.SelectMany(module => module.Ports.Select(port => port.Setting).Concat(module.Keys)),
+        ];
 
     public IReadOnlyList<SettingSection> Sections { get; } = [.. modules.SelectMany(module => module.Sections)];
 
@@ -36,7 +39,8 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
         || _aliases.ContainsKey(key)
         || FindSection(key) is not null;
 
-    public SettingSection? FindSection(string key) => Sections.FirstOrDefault(section => key.StartsWith(section.Prefix, StringComparison.Ordinal));
+    public SettingSection? FindSection(string key) =>
+        Sections.FirstOrDefault(section => key.StartsWith(section.Prefix, StringComparison.Ordinal));
 
     /// <returns>The name in <see cref="GivenSettings.Own"/>; null for a key that belongs elsewhere.</returns>
     /// <exception cref="StartupException">The key begins with <c>milena.</c> and is unknown.</exception>

@@ -5,7 +5,10 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Reads the values of settings. A value that does not fit throws a <see cref="StartupException"/> that names its setting.</summary>
+/// <summary>
+/// Reads the values of settings. A value that does not fit throws a <see cref="StartupException"/> that names its
+/// setting.
+/// </summary>
 public static partial class SettingValues
 {
     public static bool Flag(this IReadOnlyDictionary<string, string> settings, string key, bool @default)
@@ -23,14 +26,17 @@ public static partial class SettingValues
         return value;
     }
 
-    public static long Number(this IReadOnlyDictionary<string, string> settings, string key, long @default, long min, long max)
+    public static long Number(
+        this IReadOnlyDictionary<string, string> settings, string key, long @default, long min, long max)
     {
         if (!settings.TryGetValue(key, out var text))
         {
             return @default;
         }
 
-        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            || number < min
+            || number > max)
         {
             throw new StartupException($"'{text}' is no value for {key}: it takes a whole number from {min} to {max}.");
         }
@@ -54,7 +60,8 @@ public static partial class SettingValues
     }
 
     /// <summary>The full paths that a list with commas names.</summary>
-    public static IReadOnlyList<string> Paths(string list) => [.. SettingDefinition.SplitList(list).Select(Path.GetFullPath)];
+    public static IReadOnlyList<string> Paths(string list) =>
+        [.. SettingDefinition.SplitList(list).Select(Path.GetFullPath)];
 
     /// <summary>
     /// Matches a semicolon, or a comma before <c>User:</c>. A list from a configuration file is joined with commas, but

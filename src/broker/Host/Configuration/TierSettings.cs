@@ -24,12 +24,15 @@ internal static class TierSettings
     private const string GcsCredentialsHint = $"set {KeyPath}, or the variable GOOGLE_APPLICATION_CREDENTIALS";
 
     /// <summary>The settings for buckets.</summary>
-    public static IReadOnlyList<string> Keys { get; } = [StoreUrl, Region, PathStyle, KeyId, Secret, Account, AccountKey, SasToken, KeyPath];
+    public static IReadOnlyList<string> Keys { get; } =
+        [StoreUrl, Region, PathStyle, KeyId, Secret, Account, AccountKey, SasToken, KeyPath];
 
     private static AzureSettingNames AzureNames => new(NodeKeys.TierUrl, Account, AccountKey, SasToken);
 
     /// <returns>Null where no store is named.</returns>
-    /// <exception cref="StartupException">The settings name no usable store. The message contains no credentials.</exception>
+    /// <exception cref="StartupException">
+    /// The settings name no usable store. The message contains no credentials.
+    /// </exception>
     public static TierChoice? Read(IReadOnlyDictionary<string, string> own)
     {
         if (FindSetting(own, NodeKeys.TierUrl) is not { } url)
@@ -37,7 +40,8 @@ internal static class TierSettings
             return null;
         }
 
-        if (url.StartsWith("file:///", StringComparison.Ordinal) && Uri.TryCreate(url, UriKind.Absolute, out var address)
+        if (url.StartsWith("file:///", StringComparison.Ordinal)
+            && Uri.TryCreate(url, UriKind.Absolute, out var address)
             && address is { IsFile: true, IsUnc: false })
         {
             var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(address.LocalPath));
@@ -128,7 +132,8 @@ internal static class TierSettings
         return isPathStyle;
     }
 
-    private static Func<Bucket> ReadAzure(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
+    private static Func<Bucket> ReadAzure(
+        BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
     {
         var settings = new AzureSettings
         {
@@ -149,7 +154,13 @@ internal static class TierSettings
 
     private static Func<Bucket> ReadGcs(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
     {
-        var settings = new GcsSettings { Bucket = address.Bucket, Prefix = address.Prefix, Url = server, KeyPath = FindSetting(own, KeyPath) };
+        var settings = new GcsSettings
+        {
+            Bucket = address.Bucket,
+            Prefix = address.Prefix,
+            Url = server,
+            KeyPath = FindSetting(own, KeyPath),
+        };
         return () => new GcsBucket(settings, new GcsSettingNames(NodeKeys.TierUrl, GcsCredentialsHint));
     }
 
@@ -173,5 +184,6 @@ internal static class TierSettings
     private static string? FindSetting(IReadOnlyDictionary<string, string> own, string key) =>
         own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
-    private static string? FindVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? FindVariable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 }

@@ -4,17 +4,23 @@ using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 
-/// <summary>Tells a mistyped variable of a node from the variables that other programs have in the same environment.</summary>
+/// <summary>
+/// Tells a mistyped variable of a node from the variables that other programs have in the same environment.
+/// </summary>
 internal static partial class UnknownVariables
 {
     /// <summary>Commands, builds and compose files read these.</summary>
     private static readonly string[] VariablesOfOtherPrograms =
         ["MILENA_SERVER", "MILENA_SCHEMA_REGISTRY", "MILENA_REGISTRY_LOGIN", "MILENA_REGISTRY_TOKEN", "MILENA_IMAGE"];
 
-    /// <summary>Whether Kubernetes has set a variable for a service, whose name may be <c>milena</c>, <c>kafka</c> or <c>connect</c>.</summary>
+    /// <summary>
+    /// Whether Kubernetes has set a variable for a service, whose name may be <c>milena</c>, <c>kafka</c> or
+    /// <c>connect</c>.
+    /// </summary>
     public static bool IsServiceLink(string variable, string value)
     {
-        var isPortUrl = variable.EndsWith("_PORT", StringComparison.Ordinal) && value.Contains("://", StringComparison.Ordinal);
+        var isPortUrl = variable.EndsWith("_PORT", StringComparison.Ordinal)
+            && value.Contains("://", StringComparison.Ordinal);
         return ServiceLink().IsMatch(variable) || isPortUrl;
     }
 
@@ -60,9 +66,13 @@ internal static partial class UnknownVariables
     }
 
     private static string ToKafkaVariableName(string key) => "KAFKA_" + key
-        .Replace("_", "__", StringComparison.Ordinal).Replace("-", "___", StringComparison.Ordinal).Replace('.', '_').ToUpperInvariant();
+        .Replace("_", "__", StringComparison.Ordinal)
+        .Replace("-", "___", StringComparison.Ordinal)
+        .Replace('.', '_')
+        .ToUpperInvariant();
 
-    private static string FormatWarning(string variable, string? nearest) => KnownKeys.Describe(variable, nearest, "variable");
+    private static string FormatWarning(string variable, string? nearest) =>
+        KnownKeys.Describe(variable, nearest, "variable");
 
     [GeneratedRegex(@"_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$")]
     private static partial Regex ServiceLink();

@@ -8,7 +8,10 @@ using Milena.Storage;
 
 namespace Milena.Host;
 
-/// <summary>The directories of this process: those of <c>log.dirs</c>, and the one of the metadata log, all of the same cluster and node.</summary>
+/// <summary>
+/// The directories of this process: those of <c>log.dirs</c>, and the one of the metadata log, all of the same cluster
+/// and node.
+/// </summary>
 public sealed class DataDirectories : IDisposable
 {
     private static readonly string MetadataFolder = new TopicPartition(TopicNames.ClusterMetadata, 0).ToString();
@@ -30,7 +33,9 @@ public sealed class DataDirectories : IDisposable
 
     public LogEnvironment Environment { get; }
 
-    /// <summary>The broker epoch at which all directories were closed cleanly; -1 if one was not, or if their epochs differ.</summary>
+    /// <summary>
+    /// The broker epoch at which all directories were closed cleanly; -1 if one was not, or if their epochs differ.
+    /// </summary>
     public long PreviousBrokerEpoch
     {
         get
@@ -51,7 +56,8 @@ public sealed class DataDirectories : IDisposable
             }
             catch (LogIOException)
             {
-                // This directory is offline now, or its marker keeps an old epoch, which proves nothing. Continue with the others.
+                // This directory is offline now, or its marker keeps an old epoch, which proves nothing. Continue with
+                // the others.
             }
         }
     }
@@ -76,8 +82,8 @@ public sealed class DataDirectories : IDisposable
 
     /// <summary>The cluster that the directories belong to already; null where all of them are new.</summary>
     /// <exception cref="StartupException">
-    /// The directories' files cannot be used; or a sole node would start a new metadata log beside its existing one, and treat all its topics as
-    /// strays.
+    /// The directories' files cannot be used; or a sole node would start a new metadata log beside its existing one,
+    /// and treat all its topics as strays.
     /// </exception>
     public static string? CheckClusterId(NodeConfiguration configuration, IDisk disk)
     {
@@ -92,9 +98,14 @@ public sealed class DataDirectories : IDisposable
         return clusterId;
     }
 
-    /// <summary>A log directory whose disk fails is left out, as long as another one works and the metadata log is not in it.</summary>
-    /// <exception cref="StartupException">One of them is another node's or in use, or none can be written: a line that says what to do.</exception>
-    public static DataDirectories Open(NodeConfiguration configuration, string clusterId, ILoggerFactory loggers, TimeProvider time)
+    /// <summary>
+    /// A log directory whose disk fails is left out, as long as another one works and the metadata log is not in it.
+    /// </summary>
+    /// <exception cref="StartupException">
+    /// One of them is another node's or in use, or none can be written: a line that says what to do.
+    /// </exception>
+    public static DataDirectories Open(
+        NodeConfiguration configuration, string clusterId, ILoggerFactory loggers, TimeProvider time)
     {
         // Recovery may need the space. The first measurement of the disks takes it again.
         var ballast = new Ballast(loggers.CreateLogger(NodeLog.Category));
@@ -140,7 +151,9 @@ public sealed class DataDirectories : IDisposable
         }
     }
 
-    /// <summary>Closes the metadata log's directory where it is not one of <c>log.dirs</c>, which their own owner closes.</summary>
+    /// <summary>
+    /// Closes the metadata log's directory where it is not one of <c>log.dirs</c>, which their own owner closes.
+    /// </summary>
     public void CloseMetadata()
     {
         if (!_ownsMetadata)
@@ -154,7 +167,8 @@ public sealed class DataDirectories : IDisposable
         }
         catch (LogIOException e) when (e.IsShortage())
         {
-            // The directory is closed without its marker, which the metadata log does not need: every start checks that log.
+            // The directory is closed without its marker, which the metadata log does not need: every start checks that
+            // log.
         }
     }
 
@@ -168,7 +182,8 @@ public sealed class DataDirectories : IDisposable
         }
     }
 
-    private static LogDirectory OpenMetadataDirectory(string path, string clusterId, int nodeId, LogEnvironment environment)
+    private static LogDirectory OpenMetadataDirectory(
+        string path, string clusterId, int nodeId, LogEnvironment environment)
     {
         if (!LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem))
         {
@@ -179,7 +194,8 @@ public sealed class DataDirectories : IDisposable
     }
 
     /// <returns>What is wrong with the disk of a directory that is left out; null where nothing is.</returns>
-    private static string? OpenLogDirectory(LogDirectories logs, string path, string clusterId, int nodeId, LogEnvironment environment)
+    private static string? OpenLogDirectory(
+        LogDirectories logs, string path, string clusterId, int nodeId, LogEnvironment environment)
     {
         if (LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem))
         {
@@ -199,11 +215,14 @@ public sealed class DataDirectories : IDisposable
         new($"{problem} Give this node a directory of its own with --data.", cause);
 
     private static List<string> GetLogPaths(NodeConfiguration configuration) =>
-        [.. configuration.DataDirectory.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+        [.. configuration.DataDirectory.Split(
+            ',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(NormalizePath)
             .Distinct()];
 
-    /// <summary>The full path without a trailing slash, because a log's directory is found by comparing paths.</summary>
+    /// <summary>
+    /// The full path without a trailing slash, because a log's directory is found by comparing paths.
+    /// </summary>
     private static string NormalizePath(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
     private static void VerifyMetadataLogLocation(List<string> paths, string metadataPath, IDisk disk)
@@ -221,7 +240,8 @@ public sealed class DataDirectories : IDisposable
         }
 
         // With a checkpoint the log was here and is lost. Opening it decides whether other voters can replace it.
-        if (!new QuorumCheckpointFile(disk, metadataPath).Exists && paths.Find(path => HoldsPartitions(path, disk)) is { } partitionPath)
+        if (!new QuorumCheckpointFile(disk, metadataPath).Exists
+            && paths.Find(path => HoldsPartitions(path, disk)) is { } partitionPath)
         {
             throw new StartupException(
                 $"'{partitionPath}' holds partitions, and the metadata log that knows them is not in '{metadataPath}': "
@@ -230,9 +250,12 @@ public sealed class DataDirectories : IDisposable
     }
 
     private static bool HoldsPartitions(string path, IDisk disk) =>
-        disk.FolderExists(path) && disk.Folders(path).Any(folder => LogFiles.TryParseFolder(Path.GetFileName(folder), out _, out _));
+        disk.FolderExists(path)
+        && disk.Folders(path).Any(folder => LogFiles.TryParseFolder(Path.GetFileName(folder), out _, out _));
 
-    /// <summary>Returns null if the disk fails. Whether the node can run without the directory is decided when it is opened.</summary>
+    /// <summary>
+    /// Returns null if the disk fails. Whether the node can run without the directory is decided when it is opened.
+    /// </summary>
     private static MetaProperties? TryReadMetaProperties(IDisk disk, string path, out string problem)
     {
         try

@@ -6,10 +6,12 @@ using Milena.Storage;
 
 namespace Milena.Host;
 
-/// <summary>Keeps a checksummed copy, <c>….backup</c>, of a directory's identity files, and restores them from it.</summary>
+/// <summary>
+/// Keeps a checksummed copy, <c>….backup</c>, of a directory's identity files, and restores them from it.
+/// </summary>
 /// <remarks>
-/// <c>meta.properties</c> and <c>milena-founding</c> never change once the node has opened its directories. They have no checksum, and a flipped
-/// bit can turn an id into another valid one. The layout of a backup:
+/// <c>meta.properties</c> and <c>milena-founding</c> never change once the node has opened its directories. They have
+/// no checksum, and a flipped bit can turn an id into another valid one. The layout of a backup:
 /// <code>
 /// position  size  content
 /// 0         4     CRC-32C of the file, big-endian
@@ -63,7 +65,8 @@ internal sealed partial class IdentityBackups(IDisk disk, IReadOnlyList<string> 
         }
 
         var bytes = disk.ReadAll(path + Suffix);
-        var isIntact = bytes.Length > sizeof(uint) && BinaryPrimitives.ReadUInt32BigEndian(bytes) == Crc32C.Compute(bytes.AsSpan(sizeof(uint)));
+        var isIntact = bytes.Length > sizeof(uint)
+            && BinaryPrimitives.ReadUInt32BigEndian(bytes) == Crc32C.Compute(bytes.AsSpan(sizeof(uint)));
         return isIntact ? bytes[sizeof(uint)..] : null;
     }
 
@@ -89,6 +92,7 @@ internal sealed partial class IdentityBackups(IDisk disk, IReadOnlyList<string> 
         Message = "'{Path}' was damaged, changed or missing, and is restored from '{Backup}'. To change it on purpose, delete the backup first")]
     private static partial void Restored(ILogger logger, string path, string backup);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "'{Path}' and its backup cannot be compared or written: {Error}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "'{Path}' and its backup cannot be compared or written: {Error}")]
     private static partial void DiskFailed(ILogger logger, string path, string error);
 }

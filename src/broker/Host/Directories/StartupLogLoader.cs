@@ -6,7 +6,8 @@ using Milena.Storage;
 namespace Milena.Host;
 
 /// <summary>
-/// Loads a node's logs, and tells the operator of directories that the last run did not close: their logs are checked, which may take minutes.
+/// Loads a node's logs, and tells the operator of directories that the last run did not close: their logs are checked,
+/// which may take minutes.
 /// </summary>
 internal static partial class StartupLogLoader
 {
@@ -14,7 +15,8 @@ internal static partial class StartupLogLoader
     public static void Load(ReplicaHost replicas, DataDirectories directories, int threads, ILogger logger)
     {
         var uncleanDirectories = directories.Logs.All
-            .Where(directory => !directory.WasCleanShutdown && HoldsLogs(directories.Environment.Disk, directory.FullPath))
+            .Where(
+                directory => !directory.WasCleanShutdown && HoldsLogs(directories.Environment.Disk, directory.FullPath))
             .ToList();
         foreach (var directory in uncleanDirectories)
         {
@@ -22,13 +24,21 @@ internal static partial class StartupLogLoader
         }
 
         replicas.LoadLogs(threads);
-        foreach (var directory in uncleanDirectories.Where(directory => !directories.Logs.IsOffline(directory.FullPath)))
+        foreach (var directory in uncleanDirectories.Where(
+            directory => !directories.Logs.IsOffline(directory.FullPath)))
         {
-            Checked(logger, directory.FullPath, directory.Logs.Count, directory.Logs.Values.Count(log => !log.Recovery.IsClean));
+            Checked(
+                logger,
+                directory.FullPath,
+                directory.Logs.Count,
+                directory.Logs.Values.Count(log => !log.Recovery.IsClean));
         }
     }
 
-    /// <summary>False for a directory that is new, or whose disk fails: loading its logs finds that out too, and takes it offline.</summary>
+    /// <summary>
+    /// False for a directory that is new, or whose disk fails: loading its logs finds that out too, and takes it
+    /// offline.
+    /// </summary>
     private static bool HoldsLogs(IDisk disk, string path)
     {
         try
@@ -49,6 +59,8 @@ internal static partial class StartupLogLoader
             + "by {Threads} threads")]
     private static partial void NotClosed(ILogger log, string path, int threads);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{Path}: {Partitions} partitions are checked, of which {Repaired} had to be repaired")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "{Path}: {Partitions} partitions are checked, of which {Repaired} had to be repaired")]
     private static partial void Checked(ILogger log, string path, int partitions, int repaired);
 }

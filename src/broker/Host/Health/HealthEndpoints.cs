@@ -6,10 +6,12 @@ using Milena.Host.Metrics;
 
 namespace Milena.Host.Health;
 
-/// <summary>HTTP paths for operators and their tools: probes, restart safety, decommission progress and draining.</summary>
+/// <summary>
+/// HTTP paths for operators and their tools: probes, restart safety, decommission progress and draining.
+/// </summary>
 /// <remarks>
-/// The endpoints outlive the node instances of the process, and report when a node is starting or restarting. Any client that reaches the port can
-/// drain the node, so they are off unless an address is given.
+/// The endpoints outlive the node instances of the process, and report when a node is starting or restarting. Any
+/// client that reaches the port can drain the node, so they are off unless an address is given.
 /// </remarks>
 public sealed class HealthEndpoints : IAsyncDisposable
 {
@@ -42,19 +44,25 @@ public sealed class HealthEndpoints : IAsyncDisposable
     public Uri Address => _host.Address;
 
     /// <exception cref="StartupException">The address cannot be listened on.</exception>
-    public static Task<HealthEndpoints> StartAsync(HostPort listen, ILoggerFactory logs) => StartAsync(listen, [], logs);
+    public static Task<HealthEndpoints> StartAsync(HostPort listen, ILoggerFactory logs) =>
+        StartAsync(listen, [], logs);
 
     /// <param name="allowedHosts">See <see cref="HttpSecurity.AllowedHosts"/>.</param>
     /// <exception cref="StartupException">The address cannot be listened on.</exception>
-    internal static async Task<HealthEndpoints> StartAsync(HostPort listen, IReadOnlyList<string> allowedHosts, ILoggerFactory logs)
+    internal static async Task<HealthEndpoints> StartAsync(
+        HostPort listen, IReadOnlyList<string> allowedHosts, ILoggerFactory logs)
     {
         var security = new HttpSecurity { AllowedHosts = allowedHosts };
         var paths = new HealthPaths();
         // Probes send and accept all kinds of media types, and look at the status alone.
-        var api = new HttpApi("health endpoint", [], routes => routes.Map("{**path}", paths.RespondAsync)) { IsOfBroker = true };
+        var api = new HttpApi("health endpoint", [], routes => routes.Map("{**path}", paths.RespondAsync))
+        {
+            IsOfBroker = true,
+        };
         try
         {
-            return new HealthEndpoints(paths, await HttpHost.StartAsync(listen.ToEndPoint(), api, logs, Limits, security));
+            return new HealthEndpoints(
+                paths, await HttpHost.StartAsync(listen.ToEndPoint(), api, logs, Limits, security));
         }
         catch (IOException e)
         {

@@ -13,14 +13,19 @@ internal sealed class HealthPaths
 {
     private static readonly string[] StartingReasons = ["It starts"];
 
-    /// <summary>How long a probe waits for a new result before it gets the last one. Kubernetes gives a probe one second.</summary>
+    /// <summary>
+    /// How long a probe waits for a new result before it gets the last one. Kubernetes gives a probe one second.
+    /// </summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(300);
 
     private volatile NodeHealth? _node;
     private volatile MetricsPage? _metrics;
 
     public static IReadOnlyList<string> All { get; } =
-        ["/health/live", "/health/startup", "/health/ready", "/health/safe-to-restart", "/metrics", "/decommission", "/drain"];
+        [
+            "/health/live", "/health/startup", "/health/ready", "/health/safe-to-restart", "/metrics", "/decommission",
+            "/drain",
+        ];
 
     /// <summary>The node that runs now; null while none does.</summary>
     public NodeHealth? Node
@@ -42,22 +47,27 @@ internal sealed class HealthPaths
         return (request.Path.Value?.TrimEnd('/'), request.Method) switch
         {
             ("/health/live", "GET") => WriteProbeResultAsync(context, isUp: true, []),
-            ("/health/startup", "GET") when _node is null => WriteProbeResultAsync(context, isUp: false, StartingReasons),
+            ("/health/startup", "GET") when _node is null =>
+                WriteProbeResultAsync(context, isUp: false, StartingReasons),
             ("/health/startup", "GET") => WriteProbeResultAsync(context, isUp: true, []),
             ("/health/ready", "GET") => WriteReadinessAsync(context),
             ("/health/safe-to-restart", "GET") => WriteRestartSafetyAsync(context),
             ("/metrics", "GET") => WriteMetricsAsync(context),
-            ("/decommission" or "/drain", _) when _node is { Broker: null } => WriteEmptyResponseAsync(context, StatusCodes.Status404NotFound),
+            ("/decommission" or "/drain", _) when _node is { Broker: null } =>
+                WriteEmptyResponseAsync(context, StatusCodes.Status404NotFound),
             ("/decommission", "GET") => WriteDecommissionProgressAsync(context),
             ("/drain", "GET") => WriteDrainStateAsync(context, StatusCodes.Status200OK),
             ("/drain", "POST") => ChangeDrainStateAsync(context, broker => broker.Drain()),
             ("/drain", "DELETE") => ChangeDrainStateAsync(context, broker => broker.Return()),
-            ({ } path, _) when All.Contains(path) => WriteEmptyResponseAsync(context, StatusCodes.Status405MethodNotAllowed),
+            ({ } path, _) when All.Contains(path) =>
+                WriteEmptyResponseAsync(context, StatusCodes.Status405MethodNotAllowed),
             _ => WriteEmptyResponseAsync(context, StatusCodes.Status404NotFound),
         };
     }
 
-    /// <summary>The cluster's alerts do not make a node unready: clients would be sent away from all nodes at once.</summary>
+    /// <summary>
+    /// The cluster's alerts do not make a node unready: clients would be sent away from all nodes at once.
+    /// </summary>
     private async Task WriteReadinessAsync(HttpContext context)
     {
         if (_node is not { } node)
@@ -66,7 +76,8 @@ internal sealed class HealthPaths
             return;
         }
 
-        var warnings = await Task.WhenAll(node.Checks.Select(check => check.FindWarningsAsync(ProbeTimeout, context.RequestAborted)));
+        var warnings = await Task.WhenAll(
+            node.Checks.Select(check => check.FindWarningsAsync(ProbeTimeout, context.RequestAborted)));
         var reasons = node.NotReady();
         await WriteProbeResultAsync(context, reasons.IsEmpty, reasons, [.. warnings.SelectMany(found => found)]);
     }
@@ -137,7 +148,10 @@ internal sealed class HealthPaths
 
     /// <param name="warnings">Left out where there are none.</param>
     private static Task WriteProbeResultAsync(
-        HttpContext context, bool isUp, IReadOnlyCollection<string> reasons, IReadOnlyCollection<string>? warnings = null)
+        HttpContext context,
+        bool isUp,
+        IReadOnlyCollection<string> reasons,
+        IReadOnlyCollection<string>? warnings = null)
     {
         return WriteJsonAsync(context, ToStatusCode(isUp), json =>
         {
@@ -166,7 +180,8 @@ internal sealed class HealthPaths
         return context.WriteAsync(body.WrittenMemory, status);
     }
 
-    private static void WriteReasons(Utf8JsonWriter json, IEnumerable<string> reasons) => WriteStringArray(json, "reasons", reasons);
+    private static void WriteReasons(Utf8JsonWriter json, IEnumerable<string> reasons) =>
+        WriteStringArray(json, "reasons", reasons);
 
     private static void WriteStringArray(Utf8JsonWriter json, string name, IEnumerable<string> texts)
     {

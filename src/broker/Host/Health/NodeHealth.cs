@@ -9,7 +9,8 @@ namespace Milena.Host.Health;
 /// <summary>The health of a node, for the tools that start it, stop it and route to it.</summary>
 /// <param name="Problems">What is wrong with its services, a sentence each; what clients notice comes first.</param>
 /// <param name="Broker">Null on a node without the broker role.</param>
-public sealed record NodeHealth(Func<IEnumerable<string>> Problems, IReadOnlyList<IHealthCheck> Checks, BrokerHealth? Broker)
+public sealed record NodeHealth(
+    Func<IEnumerable<string>> Problems, IReadOnlyList<IHealthCheck> Checks, BrokerHealth? Broker)
 {
     /// <summary>The first reason why the node is not ready for clients; empty if it is ready.</summary>
     public ImmutableArray<string> NotReady() => [.. Problems().Take(1)];
@@ -19,17 +20,25 @@ public sealed record NodeHealth(Func<IEnumerable<string>> Problems, IReadOnlyLis
 }
 
 /// <param name="MinInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>
-/// <param name="Drain">Moves the broker's leaderships away and takes it out of the ISRs; false if the controller did not respond.</param>
+/// <param name="Drain">
+/// Moves the broker's leaderships away and takes it out of the ISRs; false if the controller did not respond.
+/// </param>
 /// <param name="Return">Undoes the drain.</param>
 public sealed record BrokerHealth(
-    int BrokerId, Func<MetadataImage> Image, Func<QuorumStatus> Quorum, Func<string, int> MinInSync, Func<Task<bool>> Drain, Func<Task<bool>> Return)
+    int BrokerId,
+    Func<MetadataImage> Image,
+    Func<QuorumStatus> Quorum,
+    Func<string, int> MinInSync,
+    Func<Task<bool>> Drain,
+    Func<Task<bool>> Return)
 {
     public bool IsDrained => Image().Brokers.GetValueOrDefault(BrokerId) is { InControlledShutdown: true };
 
     public RestartSafety SafeToRestart()
     {
         var quorum = Quorum();
-        var safety = RestartSafety.Of(Image(), BrokerId, MinInSync, [.. quorum.Voters.All.Select(voter => voter.Key.Id)], quorum.Replaced);
+        var safety = RestartSafety.Of(
+            Image(), BrokerId, MinInSync, [.. quorum.Voters.All.Select(voter => voter.Key.Id)], quorum.Replaced);
         if (!quorum.HasLeaderContact)
         {
             return safety with { Reasons = safety.Reasons.Add(MetadataService.QuorumIsSilent) };

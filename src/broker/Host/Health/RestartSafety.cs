@@ -8,7 +8,8 @@ namespace Milena.Host.Health;
 /// <summary>Whether a node can be stopped with no effect on clients beyond a change of leaders.</summary>
 /// <param name="Reasons">Why not, a sentence each; empty when it may.</param>
 /// <param name="Interrupted">
-/// The number of partitions that stop whenever this node does, because all their replicas must be in sync. Waiting would not help them.
+/// The number of partitions that stop whenever this node does, because all their replicas must be in sync. Waiting
+/// would not help them.
 /// </param>
 public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupted)
 {
@@ -18,9 +19,15 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
 
     /// <param name="minInSync">Returns <c>min.insync.replicas</c> for a topic name.</param>
     /// <param name="voters">The ids of the metadata quorum's voters.</param>
-    /// <param name="replaced">The voters whose node now runs with another directory, and therefore does not vote.</param>
+    /// <param name="replaced">
+    /// The voters whose node now runs with another directory, and therefore does not vote.
+    /// </param>
     public static RestartSafety Of(
-        MetadataImage image, int brokerId, Func<string, int> minInSync, IReadOnlyCollection<int> voters, IReadOnlyCollection<ReplicaKey> replaced)
+        MetadataImage image,
+        int brokerId,
+        Func<string, int> minInSync,
+        IReadOnlyCollection<int> voters,
+        IReadOnlyCollection<ReplicaKey> replaced)
     {
         var reasons = ImmutableArray.CreateBuilder<string>();
         var (atRisk, interrupted) = CheckPartitions(image, brokerId, minInSync);
@@ -31,7 +38,8 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
             reasons.Add($"{atRisk.Count} partitions would have too few replicas in sync: {names}{ellipsis}");
         }
 
-        var votersLeft = voters.Count(id => id != brokerId && IsActiveBroker(image, id) && replaced.All(voter => voter.Id != id));
+        var votersLeft = voters.Count(
+            id => id != brokerId && IsActiveBroker(image, id) && replaced.All(voter => voter.Id != id));
         var lacksMajority = votersLeft <= voters.Count / 2;
         if (voters.Count > 1 && voters.Contains(brokerId) && lacksMajority)
         {
@@ -42,7 +50,9 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
         return new RestartSafety(reasons.ToImmutable(), interrupted);
     }
 
-    /// <returns>The partitions that would fall below their minimum ISR, and the value of <see cref="Interrupted"/>.</returns>
+    /// <returns>
+    /// The partitions that would fall below their minimum ISR, and the value of <see cref="Interrupted"/>.
+    /// </returns>
     private static (List<string> AtRisk, int Interrupted) CheckPartitions(
         MetadataImage image, int brokerId, Func<string, int> minInSync)
     {

@@ -4,7 +4,9 @@ using System.Text.RegularExpressions;
 namespace Milena.Host.Ldap;
 
 /// <summary>An attribute whose values are, or contain, names of users or groups.</summary>
-/// <param name="Pattern">Takes the name out of a distinguished name, as its first group. Null if the whole value is the name.</param>
+/// <param name="Pattern">
+/// Takes the name out of a distinguished name, as its first group. Null if the whole value is the name.
+/// </param>
 internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
 {
     /// <summary>The names in these values. A value that does not match the pattern has none.</summary>
@@ -21,14 +23,18 @@ internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
             .Select(match => Unescape(match.Groups[1].Value));
     }
 
-    /// <summary>The filter for entries with exactly this value (RFC 4515). Every byte is escaped against injection.</summary>
+    /// <summary>
+    /// The filter for entries with exactly this value (RFC 4515). Every byte is escaped against injection.
+    /// </summary>
     public string CreateEqualityFilter(string value)
     {
         var escapedBytes = Encoding.UTF8.GetBytes(value).Select(octet => $@"\{Convert.ToHexString([octet])}");
         return $"({Type}={string.Concat(escapedBytes)})";
     }
 
-    /// <summary>A distinguished name escapes a comma as <c>\,</c> or <c>\2C</c> (RFC 4514). A login name does not.</summary>
+    /// <summary>
+    /// A distinguished name escapes a comma as <c>\,</c> or <c>\2C</c> (RFC 4514). A login name does not.
+    /// </summary>
     private static string Unescape(string text) => Escape().Replace(text, DecodeEscape);
 
     private static string DecodeEscape(Match escape)

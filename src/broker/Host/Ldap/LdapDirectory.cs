@@ -6,7 +6,9 @@ using Milena.Settings;
 
 namespace Milena.Host.Ldap;
 
-/// <summary>A node's LDAP directory. It verifies a password by finding the user's entry, and binding as that entry.</summary>
+/// <summary>
+/// A node's LDAP directory. It verifies a password by finding the user's entry, and binding as that entry.
+/// </summary>
 internal sealed partial class LdapDirectory : IPasswords
 {
     /// <summary>Each login that is under way has a thread. Further ones wait.</summary>
@@ -47,7 +49,8 @@ internal sealed partial class LdapDirectory : IPasswords
 
     public async ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
-        // Directories accept an empty password for any name, as an anonymous login. The native library ends a text at its first NUL.
+        // Directories accept an empty password for any name, as an anonymous login. The native library ends a text at
+        // its first NUL.
         if (!IsUsable(user) || !IsUsable(password))
         {
             return false;
@@ -58,7 +61,8 @@ internal sealed partial class LdapDirectory : IPasswords
             await _loginSlots.Writer.WriteAsync(true, cancellation);
             try
             {
-                return await LdapSession.RunAsync(_settings, session => TryBindAsUser(session, user, password), cancellation);
+                return await LdapSession.RunAsync(
+                    _settings, session => TryBindAsUser(session, user, password), cancellation);
             }
             finally
             {
@@ -75,14 +79,16 @@ internal sealed partial class LdapDirectory : IPasswords
             return false;
         }
 
-        static bool IsUsable(string text) => text.Length is > 0 and <= MaxCredentialLength && !text.Contains('\0', StringComparison.Ordinal);
+        static bool IsUsable(string text) =>
+            text.Length is > 0 and <= MaxCredentialLength && !text.Contains('\0', StringComparison.Ordinal);
     }
 
     private bool TryBindAsUser(LdapSession session, string user, string password)
     {
         var entries = session.Search(_settings.Users, user);
 
-        // A directory also finds ALICE as alice. That spelling would escape the ACLs that deny User:alice or her groups.
+        // A directory also finds ALICE as alice. That spelling would escape the ACLs that deny User:alice or her
+        // groups.
         if (entries is not [var entry] || !entry.Names.Contains(user))
         {
             return false;
@@ -103,9 +109,13 @@ internal sealed partial class LdapDirectory : IPasswords
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Passwords and groups travel in clear text to the directory at {Server}: use ldaps://")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Passwords and groups travel in clear text to the directory at {Server}: use ldaps://")]
     private static partial void IsInClearText(ILogger log, LdapServer server);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Authentication fails, since the directory cannot check passwords: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Authentication fails, since the directory cannot check passwords: {Reason}")]
     private static partial void CannotJudge(ILogger log, string reason);
 }

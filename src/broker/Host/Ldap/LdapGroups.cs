@@ -5,8 +5,11 @@ using Milena.Security.Rules;
 
 namespace Milena.Host.Ldap;
 
-/// <summary>Caches the LDAP groups of all users, and refreshes them periodically. Authorization never waits for LDAP.</summary>
-internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider time, ILogger log) : IUserGroups, INodeService
+/// <summary>
+/// Caches the LDAP groups of all users, and refreshes them periodically. Authorization never waits for LDAP.
+/// </summary>
+internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider time, ILogger log)
+    : IUserGroups, INodeService
 {
     /// <summary>How long the node's start waits for the first reading.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
@@ -41,8 +44,10 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         var source = new CancellationTokenSource();
         _stopping = source;
         var token = source.Token;
-        _refreshLoop = SupervisedLoop.Restarts((error, _) => RecordFailure(error.Message)).Start(() => RunRefreshLoopAsync(token), token);
-        await _firstAttempt.Task.WaitAsync(StartTimeout, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _refreshLoop = SupervisedLoop.Restarts((error, _) => RecordFailure(error.Message))
+            .Start(() => RunRefreshLoopAsync(token), token);
+        await _firstAttempt.Task.WaitAsync(StartTimeout, time, stopping)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async Task StopAsync()
@@ -61,11 +66,13 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     {
         try
         {
-            var entries = await LdapSession.RunAsync(settings, session => session.Search(settings.Groups ?? settings.Users), cancellation);
+            var entries = await LdapSession.RunAsync(
+                settings, session => session.Search(settings.Groups ?? settings.Users), cancellation);
             var byUser = IndexGroupsByUser(entries);
             if (byUser.Count == 0)
             {
-                // A directory shows nothing to a node that has lost its right to read. Believing that would lift all rules that deny groups.
+                // A directory shows nothing to a node that has lost its right to read. Believing that would lift all
+                // rules that deny groups.
                 _lastReading = new Reading(null, null);
                 RecordFailure($"the search finds {entries.Count} entries, and no member of a group in them");
                 return false;
@@ -145,6 +152,7 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     [LoggerMessage(Level = LogLevel.Information, Message = "The directory has groups for {Users} users")]
     private static partial void AreRead(ILogger log, int users);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The groups of the directory cannot be read: {Reason}. {Effect}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The groups of the directory cannot be read: {Reason}. {Effect}")]
     private static partial void AreNotRead(ILogger log, string reason, string effect);
 }

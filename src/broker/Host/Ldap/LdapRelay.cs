@@ -12,10 +12,15 @@ namespace Milena.Host.Ldap;
 /// </remarks>
 internal static class LdapRelay
 {
-    /// <param name="work">Gets the port, and an action to call after each response, which starts the timeout again. Runs on a thread of its
-    /// own.</param>
-    /// <exception cref="IOException">The server cannot be reached, is not trusted, or does not respond in time.</exception>
-    public static async Task<T> RunAsync<T>(LdapServer server, LdapSettings settings, Func<int, Action, T> work, CancellationToken cancellation)
+    /// <param name="work">
+    /// Gets the port, and an action to call after each response, which starts the timeout again. Runs on a thread of
+    /// its own.
+    /// </param>
+    /// <exception cref="IOException">
+    /// The server cannot be reached, is not trusted, or does not respond in time.
+    /// </exception>
+    public static async Task<T> RunAsync<T>(
+        LdapServer server, LdapSettings settings, Func<int, Action, T> work, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
@@ -44,7 +49,8 @@ internal static class LdapRelay
         }
     }
 
-    private static async Task<Stream> OpenStreamAsync(TcpClient socket, LdapServer server, CancellationToken cancellation)
+    private static async Task<Stream> OpenStreamAsync(
+        TcpClient socket, LdapServer server, CancellationToken cancellation)
     {
         if (server.Tls is not { } tls)
         {
@@ -58,7 +64,8 @@ internal static class LdapRelay
     /// Ends when the work completes, either side closes, or the timeout expires. The library then finds its connection
     /// closed, and reports that.
     /// </summary>
-    private static async Task RelayAsync(TcpListener listener, Stream serverStream, Task workTask, CancellationToken timeout)
+    private static async Task RelayAsync(
+        TcpListener listener, Stream serverStream, Task workTask, CancellationToken timeout)
     {
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(timeout);
         var copyTask = CopyBothWaysAsync();
@@ -72,7 +79,11 @@ internal static class LdapRelay
             using var library = await listener.AcceptTcpClientAsync(stopping.Token);
             library.Client.TryDisableDelay();
             var libraryStream = library.GetStream();
-            Task[] copies = [libraryStream.CopyToAsync(serverStream, stopping.Token), serverStream.CopyToAsync(libraryStream, stopping.Token)];
+            Task[] copies =
+            [
+                libraryStream.CopyToAsync(serverStream, stopping.Token),
+                serverStream.CopyToAsync(libraryStream, stopping.Token),
+            ];
             await Task.WhenAny(copies);
             await stopping.CancelAsync();
             await Task.WhenAll(copies);

@@ -7,7 +7,10 @@ namespace Milena.Host.Ldap;
 /// <summary>An entry that a search has found, with the names in its two attributes.</summary>
 internal sealed record LdapEntry(string DistinguishedName, IReadOnlyList<string> Names, IReadOnlyList<string> Links);
 
-/// <summary>One connection to a directory, under the node's own login. The only class that uses the LDAP library; its calls block.</summary>
+/// <summary>
+/// One connection to a directory, under the node's own login. The only class that uses the LDAP library; its calls
+/// block.
+/// </summary>
 internal sealed class LdapSession
 {
     private const int InvalidCredentials = 49;
@@ -42,14 +45,19 @@ internal sealed class LdapSession
 
     /// <summary>Does the work at the first server at which it succeeds.</summary>
     /// <exception cref="IOException">It has failed at all servers. The message has the reason for each.</exception>
-    public static async Task<T> RunAsync<T>(LdapSettings settings, Func<LdapSession, T> work, CancellationToken cancellation)
+    public static async Task<T> RunAsync<T>(
+        LdapSettings settings, Func<LdapSession, T> work, CancellationToken cancellation)
     {
         var failures = new List<string>();
         foreach (var server in settings.Servers)
         {
             try
             {
-                return await LdapRelay.RunAsync(server, settings, (port, resetTimeout) => BindAndRun(port, settings, server, resetTimeout, work), cancellation);
+                return await LdapRelay.RunAsync(
+                    server,
+                    settings,
+                    (port, resetTimeout) => BindAndRun(port, settings, server, resetTimeout, work),
+                    cancellation);
             }
             catch (IOException e)
             {
@@ -98,7 +106,9 @@ internal sealed class LdapSession
             }
 
             entries.AddRange(response.Entries.Cast<SearchResultEntry>()
-                .Select(entry => new LdapEntry(entry.DistinguishedName, ReadNames(entry, search.Name), ReadNames(entry, search.Links))));
+                .Select(
+                    entry => new LdapEntry(
+                        entry.DistinguishedName, ReadNames(entry, search.Name), ReadNames(entry, search.Links))));
             page.Cookie = response.Controls.OfType<PageResultResponseControl>().FirstOrDefault()?.Cookie ?? [];
         }
         while (page.Cookie.Length > 0);
@@ -118,9 +128,11 @@ internal sealed class LdapSession
         return new SearchRequest(searchBase, filter, scope, [search.Name.Type]);
     }
 
-    private static LdapConnection CreateConnection(int port) => new(new LdapDirectoryIdentifier(IPAddress.Loopback.ToString(), port));
+    private static LdapConnection CreateConnection(int port) =>
+        new(new LdapDirectoryIdentifier(IPAddress.Loopback.ToString(), port));
 
-    private static T BindAndRun<T>(int port, LdapSettings settings, LdapServer server, Action resetTimeout, Func<LdapSession, T> work)
+    private static T BindAndRun<T>(
+        int port, LdapSettings settings, LdapServer server, Action resetTimeout, Func<LdapSession, T> work)
     {
         try
         {
@@ -138,7 +150,8 @@ internal sealed class LdapSession
             }
             else if (!session.TryBind(settings.User, settings.Password))
             {
-                throw new IOException("it refuses ldap.java.naming.security.principal with ldap.java.naming.security.credentials");
+                throw new IOException(
+                    "it refuses ldap.java.naming.security.principal with ldap.java.naming.security.credentials");
             }
 
             return work(session);
@@ -152,7 +165,8 @@ internal sealed class LdapSession
     private static List<string> ReadNames(SearchResultEntry entry, LdapAttribute attribute)
     {
         // Active Directory sends only the first 1,500 values, under such a name.
-        if (entry.Attributes.AttributeNames.Cast<string>().Any(type => type.Contains(";range=", StringComparison.OrdinalIgnoreCase)))
+        if (entry.Attributes.AttributeNames.Cast<string>()
+            .Any(type => type.Contains(";range=", StringComparison.OrdinalIgnoreCase)))
         {
             throw new IOException($"it sends only a part of {entry.DistinguishedName}: set ldap.search.mode=USERS");
         }

@@ -22,7 +22,8 @@ internal sealed record LdapSearch(string Base, int Scope, string Filter, LdapAtt
 /// <summary>How a node reaches its directory, and what it reads there, by Confluent's names.</summary>
 /// <param name="User">The distinguished name under which the node searches; empty for none.</param>
 /// <param name="Groups">Null where the groups stand in the entries of users.</param>
-internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string User, string Password, LdapSearch Users, LdapSearch? Groups)
+internal sealed record LdapSettings(
+    IReadOnlyList<LdapServer> Servers, string User, string Password, LdapSearch Users, LdapSearch? Groups)
 {
     public const string Url = "ldap.java.naming.provider.url";
 
@@ -30,7 +31,10 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
 
     private static readonly string[] TlsSettings =
     [
-        "ldap.ssl.truststore.location", "ldap.ssl.truststore.password", "ldap.ssl.truststore.type", "ldap.ssl.truststore.certificates",
+        "ldap.ssl.truststore.location",
+        "ldap.ssl.truststore.password",
+        "ldap.ssl.truststore.type",
+        "ldap.ssl.truststore.certificates",
         "ldap.ssl.endpoint.identification.algorithm",
     ];
 
@@ -62,9 +66,11 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
         var (user, password) = ReadCredentials(settings);
         var users = ReadUserSearch(settings);
         var groups = ReadGroupSearch(settings);
-        return new LdapSettings([.. addresses.Select(address => ParseServer(address, settings, time))], user, password, users, groups)
+        return new LdapSettings(
+            [.. addresses.Select(address => ParseServer(address, settings, time))], user, password, users, groups)
         {
-            ReadsGroups = settings.GetBool("ldap.group.authorization.enable") && settings.GetString("authorizer.class.name").Trim().Length > 0,
+            ReadsGroups = settings.GetBool("ldap.group.authorization.enable")
+                && settings.GetString("authorizer.class.name").Trim().Length > 0,
             PageSize = settings.GetInt("ldap.search.page.size"),
             ConnectTimeout = settings.GetMs("ldap.com.sun.jndi.ldap.connect.timeout"),
             ReadTimeout = settings.GetMs("ldap.com.sun.jndi.ldap.read.timeout"),
@@ -89,7 +95,8 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
         if (user.Length > 0 && password.Length == 0)
         {
             // A directory would take the node for an anonymous client, and might show it fewer groups.
-            throw new StartupException("ldap.java.naming.security.principal needs a password in ldap.java.naming.security.credentials.");
+            throw new StartupException(
+                "ldap.java.naming.security.principal needs a password in ldap.java.naming.security.credentials.");
         }
 
         return (user, password);
@@ -134,9 +141,11 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
 
     private static LdapServer ParseServer(string address, StaticSettings settings, TimeProvider time)
     {
-        if (!Uri.TryCreate(address, UriKind.Absolute, out var uri) || uri is not { Scheme: "ldap" or "ldaps", Host.Length: > 0 })
+        if (!Uri.TryCreate(address, UriKind.Absolute, out var uri)
+            || uri is not { Scheme: "ldap" or "ldaps", Host.Length: > 0 })
         {
-            throw new StartupException($"'{address}' is no value for {Url}: it takes addresses such as ldaps://HOST:636, with spaces in between.");
+            throw new StartupException(
+                $"'{address}' is no value for {Url}: it takes addresses such as ldaps://HOST:636, with spaces in between.");
         }
 
         try
@@ -170,7 +179,8 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
         try
         {
             // Directories differ in whether they write cn= or CN=.
-            var pattern = new Regex($@"\A(?:{text})\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5));
+            var pattern = new Regex(
+                $@"\A(?:{text})\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, TimeSpan.FromSeconds(5));
             var hasCaptureGroup = pattern.GetGroupNumbers().Length > 1;
             if (!hasCaptureGroup)
             {

@@ -7,8 +7,9 @@ namespace Milena.Host;
 
 /// <summary>Checks that the address from which other brokers fetch is reachable.</summary>
 /// <remarks>
-/// The check sees only this machine's view. A name that does not resolve here is assumed not to resolve elsewhere. An address that does not respond
-/// here only causes a warning: it may be a load balancer that does not route back to its own backends.
+/// The check sees only this machine's view. A name that does not resolve here is assumed not to resolve elsewhere. An
+/// address that does not respond here only causes a warning: it may be a load balancer that does not route back to its
+/// own backends.
 /// </remarks>
 internal static class AdvertisedAddress
 {
@@ -16,8 +17,11 @@ internal static class AdvertisedAddress
 
     /// <param name="bound">All listeners of this node and their ports.</param>
     /// <param name="listenerName">The name of the inter-broker listener.</param>
-    /// <exception cref="StartupException">There is no such listener, or its advertised host name has no address.</exception>
-    public static async Task CheckAsync(IReadOnlyList<(Listener Listener, int Port)> bound, string listenerName, ILogger logger, TimeProvider time)
+    /// <exception cref="StartupException">
+    /// There is no such listener, or its advertised host name has no address.
+    /// </exception>
+    public static async Task CheckAsync(
+        IReadOnlyList<(Listener Listener, int Port)> bound, string listenerName, ILogger logger, TimeProvider time)
     {
         var (listener, port) = bound.FirstOrDefault(entry => entry.Listener.Name == listenerName);
         if (listener is null)

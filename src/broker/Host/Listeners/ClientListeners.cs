@@ -17,7 +17,10 @@ using Milena.Storage;
 
 namespace Milena.Host;
 
-/// <summary>The Kafka listeners of a node and their limits, first by its configuration, and later by the cluster's settings for it.</summary>
+/// <summary>
+/// The Kafka listeners of a node and their limits, first by its configuration, and later by the cluster's settings for
+/// it.
+/// </summary>
 internal sealed class ClientListeners : IAsyncDisposable
 {
     private const short PlaintextProtocol = 0;
@@ -50,8 +53,15 @@ internal sealed class ClientListeners : IAsyncDisposable
     private Task? _closing;
 
     private ClientListeners(
-        NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas,
-        LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
+        NodeConfiguration configuration,
+        IRequestDispatcher dispatcher,
+        ConfigResolver configs,
+        MetadataStore metadata,
+        ClientQuotas quotas,
+        LoginMechanisms logins,
+        AuditTrail? audit,
+        TimeProvider time,
+        ILoggerFactory logs)
     {
         _configuration = configuration;
         _dispatcher = dispatcher;
@@ -67,7 +77,8 @@ internal sealed class ClientListeners : IAsyncDisposable
         _security = CreateSecurity(_log);
         _desired = new DesiredListeners(configuration);
         Gateway = new GatewayServices(
-            dispatcher, BrokerEndPoint.ClusterListener, _settings, _budget, _disk.RunAsync, time, logs.CreateLogger("Milena.Remoting.Server"))
+            dispatcher, BrokerEndPoint.ClusterListener, _settings, _budget, _disk.RunAsync, time,
+            logs.CreateLogger("Milena.Remoting.Server"))
         {
             Closed = FindGatewayRejection,
         };
@@ -84,18 +95,29 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     /// <summary>The listeners' names and the addresses they really have.</summary>
-    public IReadOnlyList<(Listener Listener, int Port)> Bound => [.. _running.Select(running => (running.Listener, running.Port))];
+    public IReadOnlyList<(Listener Listener, int Port)> Bound =>
+        [.. _running.Select(running => (running.Listener, running.Port))];
 
     /// <summary>What the gateway for clients over Akka remoting shares with the listeners.</summary>
     public GatewayServices Gateway { get; }
 
-    /// <summary>Binds the listeners of the configuration. Clients that connect wait until the listeners are opened.</summary>
+    /// <summary>
+    /// Binds the listeners of the configuration. Clients that connect wait until the listeners are opened.
+    /// </summary>
     /// <exception cref="StartupException">An address is taken.</exception>
     public static async Task<ClientListeners> BindAsync(
-        NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas,
-        LoginMechanisms logins, AuditTrail? audit, TimeProvider time, ILoggerFactory logs)
+        NodeConfiguration configuration,
+        IRequestDispatcher dispatcher,
+        ConfigResolver configs,
+        MetadataStore metadata,
+        ClientQuotas quotas,
+        LoginMechanisms logins,
+        AuditTrail? audit,
+        TimeProvider time,
+        ILoggerFactory logs)
     {
-        var listeners = new ClientListeners(configuration, dispatcher, configs, metadata, quotas, logins, audit, time, logs);
+        var listeners =
+            new ClientListeners(configuration, dispatcher, configs, metadata, quotas, logins, audit, time, logs);
         try
         {
             await listeners.BindAllAsync();
@@ -109,7 +131,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     /// <summary>How many connections each listener has.</summary>
-    public IEnumerable<(string Listener, int Count)> Connections => _running.Select(running => (running.Listener.Name, running.Socket.Connections));
+    public IEnumerable<(string Listener, int Count)> Connections =>
+        _running.Select(running => (running.Listener.Name, running.Socket.Connections));
 
     /// <inheritdoc cref="ListenerSecurity.CertificateEnds"/>
     public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds => _security.CertificateEnds;
@@ -120,17 +143,22 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// <summary>Whether clients are accepted.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>Accepts clients, and follows the cluster's settings from now on. Call it when the node's metadata is current.</summary>
+    /// <summary>
+    /// Accepts clients, and follows the cluster's settings from now on. Call it when the node's metadata is current.
+    /// </summary>
     /// <param name="advertise">Gets the addresses for clients whenever they may have changed.</param>
     public async Task OpenAsync(Action<IReadOnlyList<BrokerEndPoint>> advertise)
     {
-        // First the settings, because a listener that the operator has removed must not accept one client. The loop logs what fails here.
+        // First the settings, because a listener that the operator has removed must not accept one client. The loop
+        // logs what fails here.
         await ReconcileListenersAsync();
         _running.ForEach(running => running.Socket.Open());
         InProcess!.Open();
         IsOpen = true;
         _changes.Writer.TryWrite(true);
-        _reconcileLoop = SupervisedLoop.Restarts(ScheduleRetry).WithBackoff(MinBackoff, MaxBackoff, _time).Start(RunReconcileLoopAsync, _stopping.Token);
+        _reconcileLoop = SupervisedLoop.Restarts(ScheduleRetry)
+            .WithBackoff(MinBackoff, MaxBackoff, _time)
+            .Start(RunReconcileLoopAsync, _stopping.Token);
 
         async Task RunReconcileLoopAsync()
         {
@@ -152,7 +180,9 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
     }
 
-    /// <summary>Why the listeners could not follow the settings of an image; null if they could. Changes nothing.</summary>
+    /// <summary>
+    /// Why the listeners could not follow the settings of an image; null if they could. Changes nothing.
+    /// </summary>
     /// <param name="askedAt">The listener at which the client waits for its response.</param>
     public string? Validate(MetadataImage image, string askedAt)
     {
@@ -192,7 +222,9 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes all listeners in parallel, because each may wait for its last requests. A second call does nothing.</summary>
+    /// <summary>
+    /// Closes all listeners in parallel, because each may wait for its last requests. A second call does nothing.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         InProcess?.Dispose();
@@ -218,7 +250,9 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
     }
 
-    /// <summary>Akka remoting has no authentication, so the gateway is open only while a plaintext listener is.</summary>
+    /// <summary>
+    /// Akka remoting has no authentication, so the gateway is open only while a plaintext listener is.
+    /// </summary>
     private string? FindGatewayRejection()
     {
         if (_running.Exists(running => running.Listener.SecurityProtocol == PlaintextProtocol))
@@ -240,7 +274,10 @@ internal sealed class ClientListeners : IAsyncDisposable
             UsesPortableSockets = configuration.UsesPortableSockets,
             // The value is not used for a timer, so long times such as a month work too.
             MaxIdle = TimeSpan.FromMilliseconds(
-                Math.Clamp(configuration.Kafka.GetLong("connections.max.idle.ms"), -1, (long)TimeSpan.MaxValue.TotalMilliseconds)),
+                Math.Clamp(
+                    configuration.Kafka.GetLong("connections.max.idle.ms"),
+                    -1,
+                    (long)TimeSpan.MaxValue.TotalMilliseconds)),
             Audit = audit,
         };
         if (configuration.Kafka.FindSet("socket.listen.backlog.size") is not null)
@@ -268,7 +305,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     private static StartupException CreateBindError(Listener listener, SocketException cause, string remedy) =>
         new($"Cannot listen on {listener.Bind}: {cause.Message.TrimEnd('.')}. Stop what listens there, or choose another address {remedy}.");
 
-    private ListenerSecurity CreateSecurity(ILogger log) => new(_configs, _logins, new OpenAddresses(_configuration, log), _time, log);
+    private ListenerSecurity CreateSecurity(ILogger log) =>
+        new(_configs, _logins, new OpenAddresses(_configuration, log), _time, log);
 
     private async Task BindAllAsync()
     {
@@ -289,10 +327,16 @@ internal sealed class ClientListeners : IAsyncDisposable
             }
         });
         _security.Change(_metadata.Current);
-        // In-process clients use the inter-broker listener, if there is one: they reach the other nodes there, with this node's own login.
+        // In-process clients use the inter-broker listener, if there is one: they reach the other nodes there, with
+        // this node's own login.
         var (fixedListener, port, _) = _running.First(running => running.Listener == _desired.Fixed);
         InProcess = new InProcessListener(
-            fixedListener.Name, fixedListener.Advertised.Host, fixedListener.AdvertisedWith(port).Port, _dispatcher, _disk.RunAsync, _logs.CreateLogger("Milena.Network"));
+            fixedListener.Name,
+            fixedListener.Advertised.Host,
+            fixedListener.AdvertisedWith(port).Port,
+            _dispatcher,
+            _disk.RunAsync,
+            _logs.CreateLogger("Milena.Network"));
 
         void ApplyConnectionLimits(MetadataImage image)
         {
@@ -310,10 +354,12 @@ internal sealed class ClientListeners : IAsyncDisposable
             // As in Kafka, where brokers and clients share a listener, brokers are held to the limits of clients.
             var settings = _settings with
             {
-                IsForBrokers = _configuration.Listeners.Count > 1 && listener.Name == ReplicationSettings.From(_configs).ListenerName
+                IsForBrokers = _configuration.Listeners.Count > 1
+                    && listener.Name == ReplicationSettings.From(_configs).ListenerName
             };
             var socket = await KafkaListener.BindAsync(
-                listener.Name, listener.Bind.ToEndPoint(), _dispatcher, _security.Secure(settings, listener, image), _quota, _budget, _disk.RunAsync,
+                listener.Name, listener.Bind.ToEndPoint(), _dispatcher, _security.Secure(settings, listener, image),
+                _quota, _budget, _disk.RunAsync,
                 _time, _logs);
             var running = new Running(listener, socket.EndPoint.Port, socket);
             _running = _running.Add(running);
@@ -333,7 +379,11 @@ internal sealed class ClientListeners : IAsyncDisposable
         List<Listener> desired;
         try
         {
-            desired = [_desired.Fixed, .. _desired.ReadFrom(image).Where(listener => listener.Name != _desired.Fixed.Name)];
+            desired =
+            [
+                _desired.Fixed,
+                .. _desired.ReadFrom(image).Where(listener => listener.Name != _desired.Fixed.Name),
+            ];
         }
         catch (StartupException e)
         {
@@ -345,7 +395,8 @@ internal sealed class ClientListeners : IAsyncDisposable
             _running = _running.Remove(removed);
             _security.Forget(removed.Listener);
             await removed.Socket.DisposeAsync();
-            NodeLog.ListenerChanged(_log, removed.Listener.Name, "it is closed, as the cluster's settings for this broker say");
+            NodeLog.ListenerChanged(
+                _log, removed.Listener.Name, "it is closed, as the cluster's settings for this broker say");
         }
 
         _running = _running.ConvertAll(running => running with { Listener = desired.First(running.CanServe) });
@@ -360,7 +411,10 @@ internal sealed class ClientListeners : IAsyncDisposable
                     added.Socket.Open();
                 }
 
-                NodeLog.ListenerChanged(_log, listener.Name, $"it listens on {listener.Bind with { Port = added.Port }} with {listener.Protocol}");
+                NodeLog.ListenerChanged(
+                    _log,
+                    listener.Name,
+                    $"it listens on {listener.Bind with { Port = added.Port }} with {listener.Protocol}");
             }
             catch (StartupException e)
             {
@@ -377,7 +431,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     private ConnectionLimits ReadConnectionLimits(MetadataImage image)
     {
         int ReadInt(string name) => int.Parse(_configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
-        return new ConnectionLimits(ReadInt("max.connections"), ReadInt("max.connections.per.ip"), ReadInt("max.connection.creation.rate"))
+        return new ConnectionLimits(
+            ReadInt("max.connections"), ReadInt("max.connections.per.ip"), ReadInt("max.connection.creation.rate"))
             .Within(FileDescriptors.Limit);
     }
 }

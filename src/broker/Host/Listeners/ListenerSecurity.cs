@@ -9,9 +9,12 @@ using Milena.Wire;
 
 namespace Milena.Host;
 
-/// <summary>TLS and logins of the node's listeners, by its own settings and those that the cluster has for it.</summary>
+/// <summary>
+/// TLS and logins of the node's listeners, by its own settings and those that the cluster has for it.
+/// </summary>
 /// <remarks>A setting for one listener wins over that for all (<see cref="ListenerSettings"/>).</remarks>
-internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms mechanisms, OpenAddresses open, TimeProvider time, ILogger log)
+internal sealed class ListenerSecurity(
+    ConfigResolver configs, LoginMechanisms mechanisms, OpenAddresses open, TimeProvider time, ILogger log)
 {
     private static readonly string[] TlsSettings = [.. SettingTable.Broker.All.Select(setting => setting.Name)
         .Where(name => name.StartsWith("ssl.", StringComparison.Ordinal))
@@ -28,7 +31,9 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         {
             lock (_gate)
             {
-                return _tlsListeners.ConvertAll(entry => (entry.Listener.Name, (DateTimeOffset)entry.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
+                return _tlsListeners.ConvertAll(
+                    entry => (entry.Listener.Name,
+                        (DateTimeOffset)entry.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
             }
         }
     }
@@ -67,7 +72,9 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         }
     }
 
-    /// <summary>Applies the cluster's current settings. Unusable certificates are logged, and the previous ones stay in use.</summary>
+    /// <summary>
+    /// Applies the cluster's current settings. Unusable certificates are logged, and the previous ones stay in use.
+    /// </summary>
     public void Change(MetadataImage image)
     {
         lock (_gate)
@@ -98,7 +105,10 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         {
             // Still apply ssl.client.auth: the previous certificates are enough to keep out clients that have none.
             tls.Change(ReadClientAuth(image, listener));
-            NodeLog.ListenerChanged(log, listener.Name, $"its new settings for TLS cannot be used, and the ones from before stay. {e.Message}");
+            NodeLog.ListenerChanged(
+                log,
+                listener.Name,
+                $"its new settings for TLS cannot be used, and the ones from before stay. {e.Message}");
         }
     }
 
@@ -156,12 +166,16 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         return config.Source == ConfigSource.Default ? null : config.Value;
     }
 
-    private Func<string, string?> CreateSettingLookup(MetadataImage image, Listener listener) => name => FindListenerSetting(image, listener, name, null);
+    private Func<string, string?> CreateSettingLookup(MetadataImage image, Listener listener) =>
+        name => FindListenerSetting(image, listener, name, null);
 
-    /// <summary>The most specific value wins: that of the mechanism, then of the listener, then of the broker.</summary>
+    /// <summary>
+    /// The most specific value wins: that of the mechanism, then of the listener, then of the broker.
+    /// </summary>
     private string? FindListenerSetting(MetadataImage image, Listener listener, string name, string? mechanism)
     {
-        if (mechanism is not null && FindBrokerSetting(image, ListenerSettings.NameOf(listener.Name, name, mechanism)) is { } value)
+        if (mechanism is not null
+            && FindBrokerSetting(image, ListenerSettings.NameOf(listener.Name, name, mechanism)) is { } value)
         {
             return value;
         }
@@ -173,7 +187,10 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     private string? FindBrokerSetting(MetadataImage image, string name) =>
         DynamicBrokerSettings.Find(name) is { } definition ? configs.Broker(image, definition).Value : null;
 
-    /// <summary>As in Kafka, clients that log in with SASL show a certificate only where the setting is for their listener alone.</summary>
+    /// <summary>
+    /// As in Kafka, clients that log in with SASL show a certificate only where the setting is for their listener
+    /// alone.
+    /// </summary>
     private ClientCertificates ReadClientAuth(MetadataImage image, Listener listener)
     {
         var clientAuth = FindBrokerSetting(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth"));
@@ -191,9 +208,12 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     }
 
     private static PrincipalMapping ReadPrincipalMapping(Func<string, string?> find) =>
-        find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
+        find("ssl.principal.mapping.rules") is { Length: > 0 } rules
+            ? new PrincipalMapping(rules)
+            : PrincipalMapping.Default;
 
-    private static string ComputeTlsFingerprint(Func<string, string?> find) => string.Join('\n', TlsSettings.Select(find));
+    private static string ComputeTlsFingerprint(Func<string, string?> find) =>
+        string.Join('\n', TlsSettings.Select(find));
 
     private static long ParseNumber(string? text) => long.Parse(text!, CultureInfo.InvariantCulture);
 }

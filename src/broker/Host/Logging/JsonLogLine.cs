@@ -10,17 +10,20 @@ namespace Milena.Host;
 
 /// <summary>Formats a log entry as one JSON object on one line, for log collectors.</summary>
 /// <remarks>
-/// The values of the message template are nested under <c>fields</c>, so that their names cannot clash with other members.
+/// The values of the message template are nested under <c>fields</c>, so that their names cannot clash with other
+/// members.
 /// </remarks>
 internal static class JsonLogLine
 {
     private const string TemplateKey = "{OriginalFormat}";
 
-    // Text in any language stays readable. Quotes, line breaks and control characters are escaped, so logged text cannot end a line or a value.
+    // Text in any language stays readable. Quotes, line breaks and control characters are escaped, so logged text
+    // cannot end a line or a value.
     private static JsonWriterOptions Options => new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <param name="exception">Null for none.</param>
-    public static string Format(DateTimeOffset time, LogLevel level, string category, string message, object? state, string? exception)
+    public static string Format(
+        DateTimeOffset time, LogLevel level, string category, string message, object? state, string? exception)
     {
         var line = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(line, Options))
@@ -54,8 +57,10 @@ internal static class JsonLogLine
 
     private static void WriteFields(Utf8JsonWriter json, IReadOnlyList<KeyValuePair<string, object?>> values)
     {
-        // Skip the field of a template that is a single placeholder, such as that of actor messages: it repeats the message.
-        var fields = values.Where(value => value.Key != TemplateKey && !values.Contains(new(TemplateKey, $"{{{value.Key}}}"))).ToList();
+        // Skip the field of a template that is a single placeholder, such as that of actor messages: it repeats the
+        // message.
+        var fields = values.Where(
+            value => value.Key != TemplateKey && !values.Contains(new(TemplateKey, $"{{{value.Key}}}"))).ToList();
         if (fields.Count == 0)
         {
             return;

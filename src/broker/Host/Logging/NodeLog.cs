@@ -18,13 +18,16 @@ internal static partial class NodeLog
         Message = "Other brokers are directed to fetch from this one at {Address}, and nothing responds there: {Reason}. Check advertised.listeners")]
     public static partial void AdvertisedInVain(ILogger log, string address, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "OPEN TO EVERYBODY: without authentication, {What}. To close it, {Remedy}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "OPEN TO EVERYBODY: without authentication, {What}. To close it, {Remedy}")]
     public static partial void OpenToEverybody(ILogger log, string what, string remedy);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "Listener {Listener}: {Change}")]
     public static partial void ListenerChanged(ILogger log, string listener, string change);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The listeners are not as their settings say; the node tries again in {Pause}. {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The listeners are not as their settings say; the node tries again in {Pause}. {Reason}")]
     public static partial void ListenersNotChanged(ILogger log, TimeSpan pause, string reason);
 
     [LoggerMessage(
@@ -41,13 +44,18 @@ internal static partial class NodeLog
     public static partial void TierStoreLeft(ILogger log, string warning);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "The file {File} cannot be used, so that this node does not warn when milena.tier.url changes: {Reason}")]
+        Level = LogLevel.Warning,
+        Message = "The file {File} cannot be used, so that this node does not warn when milena.tier.url changes: {Reason}")]
     public static partial void TierStoreUnknown(ILogger log, string file, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Events for the audit wait, because the topic {Topic} cannot be written: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Events for the audit wait, because the topic {Topic} cannot be written: {Reason}")]
     public static partial void AuditWaits(ILogger log, string topic, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Events for the audit are lost: {Count} since the last line about them. {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Events for the audit are lost: {Count} since the last line about them. {Reason}")]
     public static partial void AuditDropped(ILogger log, long count, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "TLS between nodes: {Text}")]
@@ -68,13 +76,15 @@ internal static partial class NodeLog
     public static partial void StartsAgain(ILogger log, string reason);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "Metrics, traces or logs do not reach the collector that OTEL_EXPORTER_OTLP_ENDPOINT names: {Reason}")]
+        Level = LogLevel.Warning,
+        Message = "Metrics, traces or logs do not reach the collector that OTEL_EXPORTER_OTLP_ENDPOINT names: {Reason}")]
     public static partial void NotExported(ILogger log, string reason);
 
     [LoggerMessage(Level = LogLevel.Critical, Message = "This node ends: {Reason}")]
     public static partial void Ends(ILogger log, string reason);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "This node stops: it gives its leaders away and closes its logs")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "This node stops: it gives its leaders away and closes its logs")]
     public static partial void Stopping(ILogger log);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "This node has stopped")]

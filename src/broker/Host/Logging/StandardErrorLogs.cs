@@ -11,9 +11,12 @@ public enum LogFormat
     Json,
 }
 
-/// <summary>Log lines on standard error: time, level, category, message. A service manager keeps and rotates them.</summary>
+/// <summary>
+/// Log lines on standard error: time, level, category, message. A service manager keeps and rotates them.
+/// </summary>
 /// <param name="also">A second logger factory that gets the same entries; null for none.</param>
-public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogFormat format = LogFormat.Text, ILoggerFactory? also = null)
+public sealed class StandardErrorLogs(
+    LogLevel level, TimeProvider time, LogFormat format = LogFormat.Text, ILoggerFactory? also = null)
     : ILoggerFactory
 {
     private static readonly LogLevels.Logger Disabled = new LogLevels(LogLevel.None).Root;
@@ -31,15 +34,16 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
     public ILogger CreateLogger(string categoryName) =>
         new LineLogger(categoryName, GetMinLevel(categoryName), time, format, also?.CreateLogger(categoryName));
 
-    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The node writes its log to standard error only.");
+    public void AddProvider(ILoggerProvider provider) =>
+        throw new NotSupportedException("The node writes its log to standard error only.");
 
     public void Dispose()
     {
     }
 
     /// <summary>
-    /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets are of no use to an operator.
-    /// Its host logs nothing, because it also throws every startup error.
+    /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets
+    /// are of no use to an operator. Its host logs nothing, because it also throws every startup error.
     /// </summary>
     private LogLevels.Logger GetMinLevel(string category)
     {
@@ -56,7 +60,10 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
         return Levels.Of(category);
     }
 
-    /// <summary>Formats an exception. Disk and network errors get only their message, because a stack trace says nothing about their cause.</summary>
+    /// <summary>
+    /// Formats an exception. Disk and network errors get only their message, because a stack trace says nothing about
+    /// their cause.
+    /// </summary>
     private static string? DescribeException(Exception? exception)
     {
         if (exception is null)
@@ -67,7 +74,8 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
         return exception.IsDiskError() ? exception.Message : exception.ToString();
     }
 
-    private sealed class LineLogger(string category, LogLevels.Logger minimum, TimeProvider time, LogFormat format, ILogger? also) : ILogger
+    private sealed class LineLogger(
+        string category, LogLevels.Logger minimum, TimeProvider time, LogFormat format, ILogger? also) : ILogger
     {
         /// <summary>Only the first line waits so long for a reader that has stopped.</summary>
         private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(2);
@@ -80,7 +88,12 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
 
         public bool IsEnabled(LogLevel logLevel) => logLevel >= minimum.Level;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter)
         {
             if (!IsEnabled(logLevel))
             {
@@ -112,7 +125,8 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
                 if (lost > 0)
                 {
                     // The last write may have ended within a line.
-                    var report = FormatLine(LogLevel.Warning, $"{lost} lines of this log could not be written", state: null, cause: null);
+                    var report = FormatLine(
+                        LogLevel.Warning, $"{lost} lines of this log could not be written", state: null, cause: null);
                     StandardErrorWriter.WriteLine(Environment.NewLine + report, TimeSpan.Zero);
                     Interlocked.Add(ref _lostLines, -lost);
                 }

@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Host;
 
-/// <summary>Writes to standard error, and gives up on a pipe whose reader has stopped. Windows cannot tell that, so a write waits there.</summary>
+/// <summary>
+/// Writes to standard error, and gives up on a pipe whose reader has stopped. Windows cannot tell that, so a write
+/// waits there.
+/// </summary>
 internal static partial class StandardErrorWriter
 {
     private const int Descriptor = 2;
@@ -10,10 +13,14 @@ internal static partial class StandardErrorWriter
     /// <summary>POLLOUT.</summary>
     private const short Writable = 4;
 
-    /// <summary>A writable pipe of Linux takes 4,096 bytes without blocking, and a character has at most three.</summary>
+    /// <summary>
+    /// A writable pipe of Linux takes 4,096 bytes without blocking, and a character has at most three.
+    /// </summary>
     private const int MaxPieceLength = 1300;
 
-    /// <exception cref="IOException">The write has failed, or the reader has taken nothing within the timeout.</exception>
+    /// <exception cref="IOException">
+    /// The write has failed, or the reader has taken nothing within the timeout.
+    /// </exception>
     public static void WriteLine(string line, TimeSpan timeout)
     {
         foreach (var piece in (line + Environment.NewLine).Chunk(MaxPieceLength))

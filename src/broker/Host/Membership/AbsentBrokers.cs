@@ -11,8 +11,11 @@ using Milena.Settings;
 namespace Milena.Host.Membership;
 
 /// <summary>On the quorum's leader, asks the controller to fence absent brokers, and later downs their nodes.</summary>
-/// <param name="owner">The only actor that uses this class. It receives the messages below, and passes them back.</param>
-internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSystem system, IActorRef owner, ILoggingAdapter logger)
+/// <param name="owner">
+/// The only actor that uses this class. It receives the messages below, and passes them back.
+/// </param>
+internal sealed class AbsentBrokers(
+    MembershipActor.Dependencies node, ActorSystem system, IActorRef owner, ILoggingAdapter logger)
 {
     /// <param name="IsGone">True if the machine refuses connections at that address.</param>
     public sealed record Probed(Address Address, bool IsGone) : INoSerializationVerificationNeeded;
@@ -22,12 +25,14 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The time before an unreachable node is downed. An isolated quorum leader steps down sooner, so it cannot down the nodes that replace it.
+    /// The time before an unreachable node is downed. An isolated quorum leader steps down sooner, so it cannot down
+    /// the nodes that replace it.
     /// </summary>
     private static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// The same for an unfenced broker whose quorum traffic still arrives. Akka's connection may stay silent for long after a link has recovered.
+    /// The same for an unfenced broker whose quorum traffic still arrives. Akka's connection may stay silent for long
+    /// after a link has recovered.
     /// </summary>
     private static readonly TimeSpan DownWithQuorumContactAfter = TimeSpan.FromSeconds(30);
 
@@ -37,10 +42,13 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     private readonly HashSet<Address> _probing = [];
     private readonly Dictionary<UniqueAddress, long> _unreachableSince = [];
 
-    /// <summary>The members whose address has refused a connection. A later process at that address is another member.</summary>
+    /// <summary>
+    /// The members whose address has refused a connection. A later process at that address is another member.
+    /// </summary>
     private readonly HashSet<UniqueAddress> _terminatedMembers = [];
 
-    private IEnumerable<UniqueAddress> Members => Cluster.Get(system).State.Members.Select(member => member.UniqueAddress);
+    private IEnumerable<UniqueAddress> Members =>
+        Cluster.Get(system).State.Members.Select(member => member.UniqueAddress);
 
     public void Check(QuorumStatus status)
     {
@@ -50,11 +58,16 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     }
 
     /// <summary>Downs nodes on behalf of a leader that is not a member yet.</summary>
-    /// <remarks>A follower sees no quorum traffic of others. It assumes that the leader hears each node that is not known to have ended.</remarks>
+    /// <remarks>
+    /// A follower sees no quorum traffic of others. It assumes that the leader hears each node that is not known to
+    /// have ended.
+    /// </remarks>
     public void DownUnreachable(QuorumStatus status)
     {
         _terminatedMembers.IntersectWith(Members);
-        DownUnreachable(Presence.SeenFrom(system, status), hasQuorumContact: broker => _terminatedMembers.All(ended => ended.Address != NodeAddress.Of(broker)));
+        DownUnreachable(
+            Presence.SeenFrom(system, status),
+            hasQuorumContact: broker => _terminatedMembers.All(ended => ended.Address != NodeAddress.Of(broker)));
     }
 
     /// <summary>Only the time during which this node may down others counts toward downing them.</summary>
@@ -68,7 +81,10 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
         }
     }
 
-    /// <summary>Checks whether a broker's process is gone after its connection broke. A killed node's machine refuses new connections.</summary>
+    /// <summary>
+    /// Checks whether a broker's process is gone after its connection broke. A killed node's machine refuses new
+    /// connections.
+    /// </summary>
     public void Probe(Address address)
     {
         if (FindOtherBrokersAt(address).Any() && !_probing.Contains(address))
@@ -78,7 +94,8 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
         }
     }
 
-    private async Task<Probed> ProbeAsync(Address address) => new(address, await DeadBrokers.IsConnectionRefusedAsync(address, node.Time));
+    private async Task<Probed> ProbeAsync(Address address) =>
+        new(address, await DeadBrokers.IsConnectionRefusedAsync(address, node.Time));
 
     public void OnProbed(Probed probed)
     {
@@ -124,8 +141,14 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     {
         try
         {
-            var heartbeat = new BrokerHeartbeatRequest { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, WantFence = true };
-            var response = await node.Controller.RequestAsync<BrokerHeartbeatResponse>(heartbeat, _timeouts.ForResponse(RequestTimeout));
+            var heartbeat = new BrokerHeartbeatRequest
+            {
+                BrokerId = broker.Id,
+                BrokerEpoch = broker.Epoch,
+                WantFence = true,
+            };
+            var response = await node.Controller.RequestAsync<BrokerHeartbeatResponse>(
+                heartbeat, _timeouts.ForResponse(RequestTimeout));
             if (response.ErrorCode == ErrorCode.None)
             {
                 logger.Warning("Broker {0} is away: it leads nothing until it is back", broker.Id);
@@ -143,7 +166,8 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     public void OnFencingEnded(FencingEnded ended) => _fencing.Remove(ended.BrokerId);
 
     /// <summary>
-    /// Downs members that stay unreachable, because they keep other nodes from joining. A downed node restarts its actor system when it returns.
+    /// Downs members that stay unreachable, because they keep other nodes from joining. A downed node restarts its
+    /// actor system when it returns.
     /// </summary>
     private void DownUnreachable(Presence presence, Func<BrokerRegistration, bool> hasQuorumContact)
     {
@@ -163,12 +187,14 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
             if (node.Time.GetElapsedTime(since) > timeout)
             {
                 _unreachableSince.Remove(member);
-                logger.Warning("The node at {0} has been away for {1}: the cluster goes on without it", address, timeout);
+                logger.Warning(
+                    "The node at {0} has been away for {1}: the cluster goes on without it", address, timeout);
                 Cluster.Get(system).Down(address);
             }
         }
     }
 
     private IEnumerable<BrokerRegistration> FindOtherBrokersAt(Address address) =>
-        node.Metadata.Current.Brokers.Values.Where(broker => broker.Id != node.Configuration.NodeId && NodeAddress.Of(broker) == address);
+        node.Metadata.Current.Brokers.Values.Where(
+            broker => broker.Id != node.Configuration.NodeId && NodeAddress.Of(broker) == address);
 }

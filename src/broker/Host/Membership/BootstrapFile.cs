@@ -8,14 +8,17 @@ using Milena.Storage;
 namespace Milena.Host.Membership;
 
 /// <summary>
-/// The file <c>milena-founding</c>: the identity that a node has agreed on with its seed nodes, before it has a metadata log.
+/// The file <c>milena-founding</c>: the identity that a node has agreed on with its seed nodes, before it has a
+/// metadata log.
 /// </summary>
 /// <param name="ClusterId">Empty while nothing is agreed.</param>
-/// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> while nothing is agreed, and in the files of earlier versions.</param>
+/// <param name="NodeId">
+/// <see cref="NodeIdDecision.NoId"/> while nothing is agreed, and in the files of earlier versions.
+/// </param>
 /// <param name="FirstVoters">The voters until the metadata log lists them; empty on a node that joined later.</param>
 /// <remarks>
-/// The directory id is written before other nodes learn it. A node that returns with its disk must keep the identity that the others rely on, and a
-/// node whose disk was emptied must not.
+/// The directory id is written before other nodes learn it. A node that returns with its disk must keep the identity
+/// that the others rely on, and a node whose disk was emptied must not.
 /// </remarks>
 internal sealed record BootstrapFile(Guid DirectoryId, string ClusterId, int NodeId, VoterSet FirstVoters)
 {
@@ -34,7 +37,8 @@ internal sealed record BootstrapFile(Guid DirectoryId, string ClusterId, int Nod
         var values = ParseProperties(Encoding.UTF8.GetString(disk.ReadAll(path)));
         if (TryParse(values) is not { } file)
         {
-            throw new InvalidDataException($"'{path}' cannot be read: it was damaged. Empty the directory to start this node as a new one.");
+            throw new InvalidDataException(
+                $"'{path}' cannot be read: it was damaged. Empty the directory to start this node as a new one.");
         }
 
         return file;

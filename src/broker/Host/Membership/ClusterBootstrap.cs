@@ -12,11 +12,16 @@ namespace Milena.Host.Membership;
 
 /// <summary>What a node knows of its cluster before its metadata log tells it more.</summary>
 /// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> only while a node that joins waits for one.</param>
-/// <param name="FirstVoters">The voters until the metadata log lists them. Equal on all initial voters; empty on a node that joins later.</param>
+/// <param name="FirstVoters">
+/// The voters until the metadata log lists them. Equal on all initial voters; empty on a node that joins later.
+/// </param>
 /// <param name="Bootstrap">Where to look for the quorum's leader.</param>
-public sealed record ClusterIdentity(string ClusterId, int NodeId, Guid DirectoryId, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap);
+public sealed record ClusterIdentity(
+    string ClusterId, int NodeId, Guid DirectoryId, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap);
 
-/// <summary>Akka ends its system when a TLS handshake that it has begun fails, also if the connection has only been cut.</summary>
+/// <summary>
+/// Akka ends its system when a TLS handshake that it has begun fails, also if the connection has only been cut.
+/// </summary>
 internal sealed class ActorSystemEndedException() : Exception("Akka has ended its actor system.");
 
 /// <summary>
@@ -31,7 +36,9 @@ internal sealed class ActorSystemEndedException() : Exception("Akka has ended it
 /// the controller of the cluster that it joins.
 /// </remarks>
 /// <param name="directory">The directory of the metadata log.</param>
-/// <param name="knownClusterId">The cluster that another directory of this node belongs to; null where all are new.</param>
+/// <param name="knownClusterId">
+/// The cluster that another directory of this node belongs to; null where all are new.
+/// </param>
 internal sealed class ClusterBootstrap(
     ActorSystem system,
     NodeConfiguration configuration,
@@ -45,8 +52,12 @@ internal sealed class ClusterBootstrap(
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
-    /// <exception cref="StartupException">Another node has this node's id, or the files of the directory contradict each other.</exception>
-    /// <exception cref="ActorSystemEndedException">No other node can be reached through this actor system any more.</exception>
+    /// <exception cref="StartupException">
+    /// Another node has this node's id, or the files of the directory contradict each other.
+    /// </exception>
+    /// <exception cref="ActorSystemEndedException">
+    /// No other node can be reached through this actor system any more.
+    /// </exception>
     public async Task<ClusterIdentity> FindAsync(CancellationToken cancel)
     {
         disk.CreateFolder(directory);
@@ -62,10 +73,14 @@ internal sealed class ClusterBootstrap(
             var id = HasNodeId ? configuration.NodeId : bootstrap.NodeId;
             if (id == NodeIdDecision.NoId)
             {
-                throw new StartupException($"'{directory}' belongs to a node that was started with an id. Name that id with --node-id.");
+                throw new StartupException(
+                    $"'{directory}' belongs to a node that was started with an id. Name that id with --node-id.");
             }
 
-            return AdoptIdentity(new ClusterIdentity(bootstrap.ClusterId, id, bootstrap.DirectoryId, bootstrap.FirstVoters, GetSeedQuorumPeers()), meta);
+            return AdoptIdentity(
+                new ClusterIdentity(
+                    bootstrap.ClusterId, id, bootstrap.DirectoryId, bootstrap.FirstVoters, GetSeedQuorumPeers()),
+                meta);
         }
 
         if (meta is not null)
@@ -89,7 +104,9 @@ internal sealed class ClusterBootstrap(
 
     private bool HasNodeId => configuration.NodeId != NodeIdDecision.NoId;
 
-    /// <summary>The settings that must match on all initial voters: the seed list, feature levels and cluster id.</summary>
+    /// <summary>
+    /// The settings that must match on all initial voters: the seed list, feature levels and cluster id.
+    /// </summary>
     private string BootstrapTerms
     {
         get
@@ -137,7 +154,8 @@ internal sealed class ClusterBootstrap(
         }
         else if (meta.ClusterId != identity.ClusterId || meta.DirectoryId != identity.DirectoryId)
         {
-            throw new StartupException($"'{directory}' holds files of two clusters. Empty it to start this node as a new one.");
+            throw new StartupException(
+                $"'{directory}' holds files of two clusters. Empty it to start this node as a new one.");
         }
 
         if (configuration.NewCluster.Id is { } configuredId && configuredId != identity.ClusterId)
@@ -158,17 +176,22 @@ internal sealed class ClusterBootstrap(
         while (true)
         {
             var responses =
-                await Task.WhenAll(seeds.Select(other => HandshakeActor.RequestAsync(system, NodeAddress.Of(other, configuration), timeout)));
+                await Task.WhenAll(
+                    seeds.Select(
+                        other => HandshakeActor.RequestAsync(system, NodeAddress.Of(other, configuration), timeout)));
             var identity = TryAgreeOnIdentity(directoryId, responses);
             if (identity is { NodeId: NodeIdDecision.NoId })
             {
-                var members = seeds.Where((_, index) => responses[index] is { GivesIds: true } response && response.ClusterId == identity.ClusterId).ToList();
+                var members = seeds.Where(
+                    (_, index) => responses[index] is { GivesIds: true } response
+                        && response.ClusterId == identity.ClusterId).ToList();
                 identity = identity with { NodeId = await RequestNodeIdAsync(members, directoryId) };
             }
 
             if (identity is { NodeId: not NodeIdDecision.NoId })
             {
-                new BootstrapFile(directoryId, identity.ClusterId, identity.NodeId, identity.FirstVoters).Write(disk, directory);
+                new BootstrapFile(directoryId, identity.ClusterId, identity.NodeId, identity.FirstVoters)
+                    .Write(disk, directory);
                 return identity;
             }
 
@@ -182,7 +205,8 @@ internal sealed class ClusterBootstrap(
                 lastReportAt = time.GetTimestamp();
                 if (identity is null)
                 {
-                    MembershipLog.WaitingForOthers(logger, string.Join(", ", seeds.Where((_, index) => responses[index] is null)));
+                    MembershipLog.WaitingForOthers(
+                        logger, string.Join(", ", seeds.Where((_, index) => responses[index] is null)));
                 }
                 else
                 {
@@ -194,7 +218,9 @@ internal sealed class ClusterBootstrap(
         }
     }
 
-    /// <summary>Asks all members at once, since some may be cut off from the controller. Those that get an id get the same one.</summary>
+    /// <summary>
+    /// Asks all members at once, since some may be cut off from the controller. Those that get an id get the same one.
+    /// </summary>
     private async Task<int> RequestNodeIdAsync(List<HostPort> members, Guid directoryId)
     {
         var requests = members.Select(
@@ -206,7 +232,9 @@ internal sealed class ClusterBootstrap(
     private ClusterIdentity? TryAgreeOnIdentity(Guid directoryId, HandshakeResponse?[] responses)
     {
         // Ignore nodes that have not read their directory yet: their identity is unknown.
-        var peers = responses.OfType<HandshakeResponse>().Where(response => response.DirectoryId != Guid.Empty).ToList();
+        var peers = responses.OfType<HandshakeResponse>()
+            .Where(response => response.DirectoryId != Guid.Empty)
+            .ToList();
         RequireDistinctIdentities(directoryId, peers);
         if (peers.Find(response => response.ClusterId.Length > 0) is { } member)
         {
@@ -233,7 +261,8 @@ internal sealed class ClusterBootstrap(
 
     private ClusterIdentity CreateJoiningIdentity(string clusterId, Guid directoryId, List<HandshakeResponse> peers)
     {
-        ImmutableArray<QuorumPeer> quorumPeers = [.. peers.Select(peer => new QuorumPeer(-1, peer.Quorum.Host, peer.Quorum.Port))];
+        ImmutableArray<QuorumPeer> quorumPeers =
+            [.. peers.Select(peer => new QuorumPeer(-1, peer.Quorum.Host, peer.Quorum.Port))];
 
         // Another node may have completed the bootstrap first, with this node as an initial voter.
         foreach (var peer in peers)
@@ -269,34 +298,50 @@ internal sealed class ClusterBootstrap(
                 $"--join names this node by another address than its --cluster-listen, {configuration.ClusterListen}. Write it the same in both.");
         }
 
-        var ids = peers.Select(response => response.NodeId).Append(configuration.NodeId).Where(id => id != NodeIdDecision.NoId);
+        var ids = peers.Select(response => response.NodeId)
+            .Append(configuration.NodeId)
+            .Where(id => id != NodeIdDecision.NoId);
         if (ids.GroupBy(id => id).FirstOrDefault(group => group.Count() > 1) is { } duplicate)
         {
-            throw new StartupException($"Two of the nodes in --join have the id {duplicate.Key}. Give every node an id of its own with --node-id.");
+            throw new StartupException(
+                $"Two of the nodes in --join have the id {duplicate.Key}. Give every node an id of its own with --node-id.");
         }
     }
 
-    /// <summary>Nodes with different lists would bootstrap different clusters. Among different feature levels, the first election would choose.</summary>
+    /// <summary>
+    /// Nodes with different lists would bootstrap different clusters. Among different feature levels, the first
+    /// election would choose.
+    /// </summary>
     private void RequireSameTerms(List<HandshakeResponse> initialVoters)
     {
-        if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != BootstrapTerms) is { } other)
+        if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != BootstrapTerms)
+            is { } other)
         {
-            var name = other.NodeId == NodeIdDecision.NoId ? $"the node on {other.Quorum.Host}" : $"node {other.NodeId}";
+            var name = other.NodeId == NodeIdDecision.NoId
+                ? $"the node on {other.Quorum.Host}"
+                : $"node {other.NodeId}";
             throw new StartupException(
                 $"--join is {BootstrapTerms} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
         }
 
         if (!HasNodeId && initialVoters.Find(initialVoter => !initialVoter.GivesIds) is { } olderNode)
         {
-            throw new StartupException($"Node {olderNode.NodeId} runs a version that cannot found a cluster with --node-id auto. Name an id here.");
+            throw new StartupException(
+                $"Node {olderNode.NodeId} runs a version that cannot found a cluster with --node-id auto. Name an id here.");
         }
     }
 
     /// <summary>The identity of a sole initial voter, whose id is 1 unless it has another.</summary>
-    private ClusterIdentity CreateSoleVoterIdentity(string clusterId, Guid directoryId, ImmutableArray<QuorumPeer> bootstrap)
+    private ClusterIdentity CreateSoleVoterIdentity(
+        string clusterId, Guid directoryId, ImmutableArray<QuorumPeer> bootstrap)
     {
         var id = HasNodeId ? configuration.NodeId : 1;
-        return new ClusterIdentity(clusterId, id, directoryId, VoterSet.Of(new Voter(new ReplicaKey(id, directoryId), [self.Quorum])), bootstrap);
+        return new ClusterIdentity(
+            clusterId,
+            id,
+            directoryId,
+            VoterSet.Of(new Voter(new ReplicaKey(id, directoryId), [self.Quorum])),
+            bootstrap);
     }
 
     /// <summary>By convention the quorum listens one port above the cluster.</summary>

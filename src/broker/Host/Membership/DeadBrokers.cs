@@ -7,8 +7,8 @@ namespace Milena.Host.Membership;
 
 /// <summary>Brokers whose process has ended, as shown by their machine refusing connections.</summary>
 /// <remarks>
-/// A killed node breaks its connections at once, while heartbeats detect it only after a timeout. Entries hold the broker epoch, so a restarted
-/// broker is not affected.
+/// A killed node breaks its connections at once, while heartbeats detect it only after a timeout. Entries hold the
+/// broker epoch, so a restarted broker is not affected.
 /// </remarks>
 internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
 {
@@ -18,17 +18,21 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(8);
 
     /// <summary>
-    /// Several probes are needed: the system closes a dying process's sockets one by one, so it may still listen after its connections broke.
+    /// Several probes are needed: the system closes a dying process's sockets one by one, so it may still listen after
+    /// its connections broke.
     /// </summary>
     private const int MaxProbes = 7;
 
-    /// <summary>How long an entry is valid. By then heartbeats have confirmed it, or the process is alive after all.</summary>
+    /// <summary>
+    /// How long an entry is valid. By then heartbeats have confirmed it, or the process is alive after all.
+    /// </summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<int, (long Epoch, long Since)> _entries = [];
 
     /// <summary>
-    /// Whether the machine refuses connections at that address, now or within half a second. A timeout does not count as a rejection.
+    /// Whether the machine refuses connections at that address, now or within half a second. A timeout does not count
+    /// as a rejection.
     /// </summary>
     public static async Task<bool> IsConnectionRefusedAsync(Address address, TimeProvider time)
     {
@@ -65,5 +69,7 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     public void Add(BrokerRegistration broker) => _entries[broker.Id] = (broker.Epoch, time.GetTimestamp());
 
     public bool Contains(BrokerRegistration broker) =>
-        _entries.TryGetValue(broker.Id, out var entry) && entry.Epoch == broker.Epoch && time.GetElapsedTime(entry.Since) < timeouts.ForSilence(TimeToLive);
+        _entries.TryGetValue(broker.Id, out var entry)
+        && entry.Epoch == broker.Epoch
+        && time.GetElapsedTime(entry.Since) < timeouts.ForSilence(TimeToLive);
 }

@@ -5,15 +5,22 @@ using Milena.Metadata.Quorum;
 
 namespace Milena.Host.Membership;
 
-/// <summary>Restarts this node when it is outside of the leader's Akka cluster. Only the membership actor uses it.</summary>
+/// <summary>
+/// Restarts this node when it is outside of the leader's Akka cluster. Only the membership actor uses it.
+/// </summary>
 internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Cluster cluster)
 {
     private const int DenialsBeforeRejoin = 3;
 
-    /// <summary>On overloaded machines, gossip about a leader that has just joined may take this long to spread.</summary>
+    /// <summary>
+    /// On overloaded machines, gossip about a leader that has just joined may take this long to spread.
+    /// </summary>
     private static readonly TimeSpan SplitBeforeRejoin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Much longer than an overloaded leader leaves Akka requests without a response while it still serves quorum fetches.</summary>
+    /// <summary>
+    /// Much longer than an overloaded leader leaves Akka requests without a response while it still serves quorum
+    /// fetches.
+    /// </summary>
     private static readonly TimeSpan SilenceBeforeRejoin = TimeSpan.FromSeconds(10);
 
     private readonly QuarantinedBy _quarantinedBy = new(node.Time);
@@ -21,7 +28,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     private long? _splitSince;
     private long? _silentSince;
 
-    private bool IsFenced => node.Metadata.Current.Brokers.TryGetValue(node.Configuration.NodeId, out var self) && self.Fenced;
+    private bool IsFenced =>
+        node.Metadata.Current.Brokers.TryGetValue(node.Configuration.NodeId, out var self) && self.Fenced;
 
     /// <summary>Evaluates a handshake with the quorum's leader, made while this node is in an Akka cluster.</summary>
     /// <param name="response">Null if the leader has not responded in time.</param>
@@ -34,8 +42,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private void CheckMembershipDenied(HandshakeResponse? response)
     {
-        // The leader no longer counts this node as a member. Its silence, as after quarantining this actor system, means the same while quorum
-        // traffic reports that this broker is fenced.
+        // The leader no longer counts this node as a member. Its silence, as after quarantining this actor system,
+        // means the same while quorum traffic reports that this broker is fenced.
         var isDenied = response is null ? IsFenced : response is { IsMember: true, KnowsAsker: false };
         _denials = isDenied ? _denials + 1 : 0;
         if (_denials >= DenialsBeforeRejoin)
@@ -46,9 +54,11 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private void CheckSplitCluster(Address leader, HandshakeResponse? response)
     {
-        // The leader counts this node as a member while this node is in another Akka cluster. This happens when a node asks to join, and then
-        // briefly leads the quorum and forms its own cluster. It then ignores the messages of the leader's cluster.
-        var isSplit = response is { IsMember: true, KnowsAsker: true } && cluster.State.Members.All(member => member.Address != leader);
+        // The leader counts this node as a member while this node is in another Akka cluster. This happens when a node
+        // asks to join, and then briefly leads the quorum and forms its own cluster. It then ignores the messages of
+        // the leader's cluster.
+        var isSplit = response is { IsMember: true, KnowsAsker: true }
+            && cluster.State.Members.All(member => member.Address != leader);
         if (!isSplit)
         {
             _splitSince = null;
@@ -64,8 +74,9 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private void CheckSilentLeader(HandshakeResponse? response, QuorumStatus status)
     {
-        // The leader serves quorum traffic but not Akka, because one of the two nodes has quarantined the other. This happens when a downed node
-        // returns and leads the quorum before it learns that it was downed: it then downs the others.
+        // The leader serves quorum traffic but not Akka, because one of the two nodes has quarantined the other. This
+        // happens when a downed node returns and leads the quorum before it learns that it was downed: it then downs
+        // the others.
         var lacksResponse = response is null && status.HasLeaderContact;
         if (!lacksResponse)
         {
@@ -89,8 +100,8 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     }
 
     /// <summary>
-    /// Restarts this node if most others have downed it while it was away. It must not lead them: as the quorum's leader, it would find them all
-    /// unreachable and down them in turn.
+    /// Restarts this node if most others have downed it while it was away. It must not lead them: as the quorum's
+    /// leader, it would find them all unreachable and down them in turn.
     /// </summary>
     public void OnQuarantined(Address by)
     {
@@ -101,10 +112,15 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
         }
     }
 
-    /// <summary>One quarantine is enough for a fenced broker that does not lead: it serves nothing that a restart would interrupt.</summary>
+    /// <summary>
+    /// One quarantine is enough for a fenced broker that does not lead: it serves nothing that a restart would
+    /// interrupt.
+    /// </summary>
     public void CheckQuarantine(QuorumStatus status)
     {
-        if (status.HasLeaderContact && IsFenced && _quarantinedBy.IsAny(GetOtherBrokerAddresses(broker => !broker.Fenced)))
+        if (status.HasLeaderContact
+            && IsFenced
+            && _quarantinedBy.IsAny(GetOtherBrokerAddresses(broker => !broker.Fenced)))
         {
             node.Rejoin("a node of the cluster has downed this node");
         }
@@ -112,6 +128,9 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private bool HasLasted(long? since, TimeSpan time) => since is { } start && node.Time.GetElapsedTime(start) > time;
 
-    private IEnumerable<Address> GetOtherBrokerAddresses(Func<BrokerRegistration, bool> filter) => node.Metadata.Current.Brokers.Values
-        .Where(broker => broker.Id != node.Configuration.NodeId && filter(broker)).Select(NodeAddress.Of).OfType<Address>();
+    private IEnumerable<Address> GetOtherBrokerAddresses(Func<BrokerRegistration, bool> filter) =>
+        node.Metadata.Current.Brokers.Values
+            .Where(broker => broker.Id != node.Configuration.NodeId && filter(broker))
+            .Select(NodeAddress.Of)
+            .OfType<Address>();
 }

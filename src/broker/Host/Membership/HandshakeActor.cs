@@ -21,9 +21,13 @@ public sealed class HandshakeActor : ReceiveActor
 
     /// <summary>Asks the node at an address; null if no Milena node responds in time.</summary>
     public static Task<HandshakeResponse?> RequestAsync(ActorSystem system, Address address, TimeSpan timeout) =>
-        RequestAsync<HandshakeResponse>(system, address, new HandshakeRequest(Cluster.Get(system).SelfAddress.ToString()), timeout);
+        RequestAsync<HandshakeResponse>(
+            system, address, new HandshakeRequest(Cluster.Get(system).SelfAddress.ToString()), timeout);
 
-    /// <summary>Asks the node at an address for a node id from its cluster; <see cref="NodeIdDecision.NoId"/> if it has none now.</summary>
+    /// <summary>
+    /// Asks the node at an address for a node id from its cluster; <see cref="NodeIdDecision.NoId"/> if it has none
+    /// now.
+    /// </summary>
     public static async Task<int> RequestIdAsync(ActorSystem system, Address address, Guid directoryId)
     {
         var request = new NodeIdRequest(directoryId);
@@ -31,12 +35,14 @@ public sealed class HandshakeActor : ReceiveActor
         return response?.NodeId ?? NodeIdDecision.NoId;
     }
 
-    private static async Task<TResponse?> RequestAsync<TResponse>(ActorSystem system, Address address, object request, TimeSpan timeout)
+    private static async Task<TResponse?> RequestAsync<TResponse>(
+        ActorSystem system, Address address, object request, TimeSpan timeout)
         where TResponse : class
     {
         try
         {
-            return await system.ActorSelection(new RootActorPath(address) / "user" / Name).Ask<TResponse>(request, timeout);
+            return await system.ActorSelection(new RootActorPath(address) / "user" / Name)
+                .Ask<TResponse>(request, timeout);
         }
         catch (Exception e) when (e is AskTimeoutException or OperationCanceledException)
         {

@@ -6,10 +6,15 @@ using Milena.Model;
 
 namespace Milena.Host.Membership;
 
-/// <summary>What each initial voter of a cluster computes from the responses of all initial voters, with the same result. No I/O.</summary>
+/// <summary>
+/// What each initial voter of a cluster computes from the responses of all initial voters, with the same result. No
+/// I/O.
+/// </summary>
 internal static class InitialVoters
 {
-    /// <summary>Initial voters without an id get the lowest free ones from 1 on, in the order of their addresses.</summary>
+    /// <summary>
+    /// Initial voters without an id get the lowest free ones from 1 on, in the order of their addresses.
+    /// </summary>
     public static VoterSet ComputeVoterSet(IReadOnlyList<HandshakeResponse> initialVoters)
     {
         var usedIds = initialVoters.Select(node => node.NodeId);
@@ -33,7 +38,9 @@ internal static class InitialVoters
         return VoterSet.Of([.. voters]);
     }
 
-    /// <summary>Derives the cluster id from the voters. Other clusters differ because directory ids are random.</summary>
+    /// <summary>
+    /// Derives the cluster id from the voters. Other clusters differ because directory ids are random.
+    /// </summary>
     /// <remarks>
     /// Kafka's tools take an id that starts with a dash for an option. Earlier versions keep such an id, so it is
     /// avoided only if no voter runs one of those versions.
@@ -41,7 +48,8 @@ internal static class InitialVoters
     public static string DeriveClusterId(IReadOnlyList<HandshakeResponse> initialVoters)
     {
         var avoidsDash = initialVoters.All(initialVoter => initialVoter.GivesIds);
-        var hash = Encoding.UTF8.GetBytes(string.Join('\n', ComputeVoterSet(initialVoters).All.Select(voter => voter.Key.ToString())));
+        var hash = Encoding.UTF8.GetBytes(
+            string.Join('\n', ComputeVoterSet(initialVoters).All.Select(voter => voter.Key.ToString())));
         while (true)
         {
             hash = SHA256.HashData(hash);

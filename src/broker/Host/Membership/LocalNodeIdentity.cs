@@ -23,7 +23,8 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
 
     /// <summary>This node's metadata log lies in a directory of this id, and it belongs to no cluster yet.</summary>
     /// <param name="join">As <see cref="HandshakeResponse.Join"/>.</param>
-    public void IsEmpty(Guid directoryId, string join) => _membership = _membership with { DirectoryId = directoryId, Join = join };
+    public void IsEmpty(Guid directoryId, string join) =>
+        _membership = _membership with { DirectoryId = directoryId, Join = join };
 
     public void BelongsTo(string clusterId, Guid directoryId, VoterSet firstVoters, int id) =>
         _membership = new Membership(id, clusterId, directoryId, firstVoters, "");
@@ -70,7 +71,9 @@ public sealed class LocalNodeIdentity(int nodeId, QuorumEndpoint quorum)
             membership.ClusterId,
             Quorum,
             IsMember: members.Any(member => member.Address == cluster.SelfAddress),
-            KnowsAsker: members.Any(member => member.Status is not (MemberStatus.Down or MemberStatus.Removed) && member.Address.ToString() == asker),
+            KnowsAsker: members.Any(
+                member => member.Status is not (MemberStatus.Down or MemberStatus.Removed)
+                    && member.Address.ToString() == asker),
             _status?.Invoke().LeaderId ?? -1,
             membership.FirstVoters,
             membership.Join,

@@ -13,18 +13,21 @@ using Milena.Settings;
 namespace Milena.Host.Membership;
 
 /// <summary>
-/// Keeps this node in the Akka cluster of the quorum's leader, and tells the link where the controller is. On the leader's node, it asks to fence
-/// absent brokers, and later downs their nodes.
+/// Keeps this node in the Akka cluster of the quorum's leader, and tells the link where the controller is. On the
+/// leader's node, it asks to fence absent brokers, and later downs their nodes.
 /// </summary>
 /// <remarks>
-/// The quorum elects the leader, and only the leader's Akka cluster counts. The leader forms it if there is none, and a node that finds itself
-/// outside of it restarts its actor system. So neither seed nodes nor a single node's view decide anything.
+/// The quorum elects the leader, and only the leader's Akka cluster counts. The leader forms it if there is none, and a
+/// node that finds itself outside of it restarts its actor system. So neither seed nodes nor a single node's view
+/// decide anything.
 /// </remarks>
 public sealed class MembershipActor : ReceiveActor, IWithTimers
 {
     /// <summary>The parts of the node that the actor needs.</summary>
     /// <param name="Rejoin">Called with a reason when the node must restart to rejoin the leader's cluster.</param>
-    /// <param name="Fail">Called with a reason when this node belongs to another cluster than the nodes that it was configured to join.</param>
+    /// <param name="Fail">
+    /// Called with a reason when this node belongs to another cluster than the nodes that it was configured to join.
+    /// </param>
     public sealed record Dependencies(
         NodeConfiguration Configuration,
         string ClusterId,
@@ -44,9 +47,13 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     }
 
     /// <param name="Response">Null if the node has not responded in time.</param>
-    private sealed record HandshakeEnded(Address Address, HandshakeResponse? Response) : INoSerializationVerificationNeeded;
+    private sealed record HandshakeEnded(Address Address, HandshakeResponse? Response)
+        : INoSerializationVerificationNeeded;
 
-    /// <summary>Follows from the quorum's leader and from Akka's members. It is not stored, because either may change at any time.</summary>
+    /// <summary>
+    /// Follows from the quorum's leader and from Akka's members. It is not stored, because either may change at any
+    /// time.
+    /// </summary>
     private enum State
     {
         /// <summary>The leader or its address is unknown.</summary>
@@ -142,7 +149,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private Address? FindNodeAddress(int nodeId)
     {
-        if (_node.Metadata.Current.Brokers.TryGetValue(nodeId, out var broker) && NodeAddress.Of(broker) is { } registered)
+        if (_node.Metadata.Current.Brokers.TryGetValue(nodeId, out var broker)
+            && NodeAddress.Of(broker) is { } registered)
         {
             return registered;
         }
@@ -207,7 +215,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
         else if (state == State.Following && status.HasLeaderContact && !_peers.ContainsKey(leader!))
         {
-            // A busy leader that has missed a handshake may still wait to join. If each miss started the time again, it might wait forever.
+            // A busy leader that has missed a handshake may still wait to join. If each miss started the time again, it
+            // might wait forever.
             _absentBrokers.ForgetReachable(Presence.SeenFrom(Context.System, status));
         }
         else
@@ -218,16 +227,19 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     /// <summary>Whether the quorum's leader has restarted, and is in no Akka cluster yet.</summary>
     /// <remarks>
-    /// Akka admits it only after removing its previous incarnation, and removes nothing while another member is unreachable. The leader cannot
-    /// down that member from outside, so its followers do.
+    /// Akka admits it only after removing its previous incarnation, and removes nothing while another member is
+    /// unreachable. The leader cannot down that member from outside, so its followers do.
     /// </remarks>
     private bool IsLeaderWaitingToJoin(Address leader, QuorumStatus status) =>
         status.HasLeaderContact && _peers.GetValueOrDefault(leader) is { IsMember: false };
 
-    /// <summary>Forms the Akka cluster after all nodes have restarted, or joins the cluster that another node already has.</summary>
+    /// <summary>
+    /// Forms the Akka cluster after all nodes have restarted, or joins the cluster that another node already has.
+    /// </summary>
     private void FormOrJoinCluster()
     {
-        // Decide only when all asked nodes have responded or timed out. The timeout for a dead node is longer than the interval between the rounds.
+        // Decide only when all asked nodes have responded or timed out. The timeout for a dead node is longer than the
+        // interval between the rounds.
         if (_hasContactedAll && _pendingHandshakes.Count == 0)
         {
             var existingMember = _peers.FirstOrDefault(peer => peer.Value.IsMember).Key;
@@ -241,7 +253,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private void MonitorBrokers(QuorumStatus status)
     {
         _absentBrokers.Check(status);
-        // A node that leads alone may have another cluster's data, and the first responses that would show it may have come too late.
+        // A node that leads alone may have another cluster's data, and the first responses that would show it may have
+        // come too late.
         if (_node.Metadata.Current.Brokers.Count <= 1)
         {
             HandshakeWithAll();
@@ -329,8 +342,8 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// A node of another cluster is ignored, because between two nodes it is unclear which is misconfigured. If most nodes in <c>--join</c> are
-    /// foreign, this node is the wrong one and fails.
+    /// A node of another cluster is ignored, because between two nodes it is unclear which is misconfigured. If most
+    /// nodes in <c>--join</c> are foreign, this node is the wrong one and fails.
     /// </summary>
     private void OnForeignNode(Address address, HandshakeResponse response)
     {

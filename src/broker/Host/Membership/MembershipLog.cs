@@ -4,7 +4,9 @@ namespace Milena.Host.Membership;
 
 internal static partial class MembershipLog
 {
-    [LoggerMessage(Level = LogLevel.Information, Message = "Waiting for other nodes to bootstrap or join a cluster with: no response from {Missing}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Waiting for other nodes to bootstrap or join a cluster with: no response from {Missing}")]
     public static partial void WaitingForOthers(ILogger log, string missing);
 
     [LoggerMessage(
@@ -13,10 +15,13 @@ internal static partial class MembershipLog
     public static partial void WaitingForId(ILogger log, string clusterId);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "Port {Port} of the metadata quorum is taken; it listens on {Chosen}. Choose one with --quorum-listen.")]
+        Level = LogLevel.Warning,
+        Message = "Port {Port} of the metadata quorum is taken; it listens on {Chosen}. Choose one with --quorum-listen.")]
     public static partial void QuorumPortTaken(ILogger log, int port, int chosen);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "This node leads the metadata quorum in epoch {Epoch}: the controller runs here")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "This node leads the metadata quorum in epoch {Epoch}: the controller runs here")]
     public static partial void Controller(ILogger log, int epoch);
 
     [LoggerMessage(
@@ -24,9 +29,12 @@ internal static partial class MembershipLog
         Message = "The cluster id {Wanted} has no effect: this node's cluster was bootstrapped as {ClusterId}, and keeps that id")]
     public static partial void KeepsClusterId(ILogger log, string wanted, string clusterId);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A TLS handshake with a node in --join has failed. This node connects again in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A TLS handshake with a node in --join has failed. This node connects again in {Pause}")]
     public static partial void ConnectsAgain(ILogger log, TimeSpan pause);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "No snapshot could be written in place of the damaged metadata log: {Error}")]
+    [LoggerMessage(
+        Level = LogLevel.Error, Message = "No snapshot could be written in place of the damaged metadata log: {Error}")]
     public static partial void ImageNotSaved(ILogger log, string error);
 }

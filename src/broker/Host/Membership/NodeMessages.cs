@@ -6,7 +6,10 @@ using Milena.Protocol;
 
 namespace Milena.Host.Membership;
 
-/// <summary>Asks another node for its identity: before the asker belongs to a cluster, and while it looks for the quorum's leader.</summary>
+/// <summary>
+/// Asks another node for its identity: before the asker belongs to a cluster, and while it looks for the quorum's
+/// leader.
+/// </summary>
 /// <param name="Asker">The asker's own address.</param>
 public sealed record HandshakeRequest(string Asker);
 
@@ -17,12 +20,17 @@ public sealed record HandshakeRequest(string Asker);
 /// <param name="IsMember">Whether it is in an Akka cluster.</param>
 /// <param name="KnowsAsker">Whether the asker is a member of that Akka cluster.</param>
 /// <param name="LeaderId">The quorum's leader as far as the node knows; -1 if unknown.</param>
-/// <param name="FirstVoters">The initial voters of the cluster; empty if the node does not know them or was not one of them.</param>
+/// <param name="FirstVoters">
+/// The initial voters of the cluster; empty if the node does not know them or was not one of them.
+/// </param>
 /// <param name="Join">
-/// The node's <c>--join</c> list, and the feature levels that it has chosen; empty if it belongs to a cluster, or if its version does not send them.
+/// The node's <c>--join</c> list, and the feature levels that it has chosen; empty if it belongs to a cluster, or if
+/// its version does not send them.
 /// </param>
 /// <param name="WouldVote">Whether the quorum's leader may make the node a voter automatically.</param>
-/// <param name="GivesIds">Whether its version knows nodes without an id, and derives cluster ids that do not start with a dash.</param>
+/// <param name="GivesIds">
+/// Whether its version knows nodes without an id, and derives cluster ids that do not start with a dash.
+/// </param>
 public sealed record HandshakeResponse(
     int NodeId,
     Guid DirectoryId,
@@ -36,7 +44,10 @@ public sealed record HandshakeResponse(
     bool WouldVote = false,
     bool GivesIds = false);
 
-/// <summary>Asks a node of a cluster to get a node id from its controller. Only for nodes with <see cref="HandshakeResponse.GivesIds"/>.</summary>
+/// <summary>
+/// Asks a node of a cluster to get a node id from its controller. Only for nodes with
+/// <see cref="HandshakeResponse.GivesIds"/>.
+/// </summary>
 /// <param name="DirectoryId">That of the asker's metadata log.</param>
 public sealed record NodeIdRequest(Guid DirectoryId);
 
@@ -44,7 +55,9 @@ public sealed record NodeIdRequest(Guid DirectoryId);
 /// <param name="NodeId"><see cref="NodeIdDecision.NoId"/> if no controller has given one.</param>
 public sealed record NodeIdResponse(int NodeId);
 
-/// <summary>Serializes these messages as a sequence of Kafka's primitive types. Fields that a later version appends are ignored.</summary>
+/// <summary>
+/// Serializes these messages as a sequence of Kafka's primitive types. Fields that a later version appends are ignored.
+/// </summary>
 public sealed class NodeMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private const string HandshakeRequestManifest = "nq";
@@ -111,7 +124,8 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         };
         if (reader.Failed || message is null)
         {
-            throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes cannot be read.");
+            throw new System.Runtime.Serialization.SerializationException(
+                $"A message '{manifest}' of {bytes.Length} bytes cannot be read.");
         }
 
         return message;
@@ -167,7 +181,8 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         var nodeId = reader.ReadInt32();
         var directoryId = reader.ReadUuid();
         var clusterId = reader.ReadString(compact: false);
-        var quorum = new QuorumEndpoint(VoterList.EndpointName, reader.ReadString(compact: false), (ushort)reader.ReadInt32());
+        var quorum =
+            new QuorumEndpoint(VoterList.EndpointName, reader.ReadString(compact: false), (ushort)reader.ReadInt32());
         var flags = (HandshakeFlags)reader.ReadInt8();
         var leaderId = reader.ReadInt32();
         var voters = VoterList.TryDecode(reader.ReadBytes(compact: false));
@@ -221,6 +236,8 @@ internal static class VoterList
     public static VoterSet? TryDecode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ProtocolReader(bytes);
-        return VotersRecord.TryRead(ref reader, VotersRecord.HighestVersion, out var record) ? VoterSet.FromRecord(record) : null;
+        return VotersRecord.TryRead(ref reader, VotersRecord.HighestVersion, out var record)
+            ? VoterSet.FromRecord(record)
+            : null;
     }
 }

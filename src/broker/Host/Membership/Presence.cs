@@ -17,9 +17,13 @@ internal static class NodeAddress
     private const short SslProtocol = 1;
 
     /// <summary>The address of a node that the configuration names.</summary>
-    public static Address Of(HostPort address, NodeConfiguration configuration) => Of(address.Host, address.Port, configuration.ClusterTls);
+    public static Address Of(HostPort address, NodeConfiguration configuration) =>
+        Of(address.Host, address.Port, configuration.ClusterTls);
 
-    /// <param name="host">A host name or address. IPv6 addresses get brackets, because Akka writes them so and compares addresses as strings.</param>
+    /// <param name="host">
+    /// A host name or address. IPv6 addresses get brackets, because Akka writes them so and compares addresses as
+    /// strings.
+    /// </param>
     public static Address Of(string host, int port, bool tls = false)
     {
         if (IPAddress.TryParse(host, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6)
@@ -43,11 +47,15 @@ internal static class NodeAddress
     }
 }
 
-/// <summary>A snapshot of the Akka members that this node reaches, and of the nodes whose quorum traffic it receives as the leader.</summary>
+/// <summary>
+/// A snapshot of the Akka members that this node reaches, and of the nodes whose quorum traffic it receives as the
+/// leader.
+/// </summary>
 /// <remarks>
-/// Gossip about unreachable members counts only for members that this node does not monitor itself. When the link between two nodes is cut, each
-/// reports the other as unreachable, and a leader that reaches both must keep both. Heartbeats alone prove that a node is present. Its absence must
-/// be confirmed by the quorum's channel, or the fault may lie in the heartbeat channel.
+/// Gossip about unreachable members counts only for members that this node does not monitor itself. When the link
+/// between two nodes is cut, each reports the other as unreachable, and a leader that reaches both must keep both.
+/// Heartbeats alone prove that a node is present. Its absence must be confirmed by the quorum's channel, or the fault
+/// may lie in the heartbeat channel.
 /// </remarks>
 internal sealed class Presence
 {
@@ -83,14 +91,17 @@ internal sealed class Presence
     public static Presence SeenFrom(ActorSystem system, QuorumStatus quorum) => new(Cluster.Get(system), quorum);
 
     /// <summary>Whether the process of that registration is reached.</summary>
-    public bool IsReachable(BrokerRegistration broker) => NodeAddress.Of(broker) is { } address && _reached.Contains(address);
+    public bool IsReachable(BrokerRegistration broker) =>
+        NodeAddress.Of(broker) is { } address && _reached.Contains(address);
 
     /// <summary>
-    /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so this does not identify a
-    /// particular registration.
+    /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so
+    /// this does not identify a particular registration.
     /// </summary>
     /// <param name="quorumSilence">How long the broker may have sent no quorum request.</param>
-    /// <param name="isReplaced">Whether another broker has registered its address since. Heartbeats from there then prove nothing.</param>
+    /// <param name="isReplaced">
+    /// Whether another broker has registered its address since. Heartbeats from there then prove nothing.
+    /// </param>
     public bool IsAbsent(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false)
     {
         var hasHeartbeats = !isReplaced && IsReachable(broker);

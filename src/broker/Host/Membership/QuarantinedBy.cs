@@ -18,5 +18,6 @@ internal sealed class QuarantinedBy(TimeProvider time)
     /// <summary>Whether one of the given nodes has rejected this node recently.</summary>
     public bool IsAny(IEnumerable<Address> others) => others.Any(HasRejectedRecently);
 
-    private bool HasRejectedRecently(Address other) => _lastRejectionByNode.TryGetValue(other, out var rejectedAt) && time.GetElapsedTime(rejectedAt) < TimeToLive;
+    private bool HasRejectedRecently(Address other) =>
+        _lastRejectionByNode.TryGetValue(other, out var rejectedAt) && time.GetElapsedTime(rejectedAt) < TimeToLive;
 }

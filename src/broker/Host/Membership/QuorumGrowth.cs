@@ -8,20 +8,27 @@ using Milena.Protocol;
 
 namespace Milena.Host.Membership;
 
-/// <summary>Chooses the nodes that the quorum's leader makes voters automatically: up to three, and only if three can be reached.</summary>
+/// <summary>
+/// Chooses the nodes that the quorum's leader makes voters automatically: up to three, and only if three can be
+/// reached.
+/// </summary>
 /// <remarks>
-/// Two voters are worse than one, because both must be up. A sole voter therefore waits for two other nodes and adds them one after the other, so
-/// there are two voters only briefly.
+/// Two voters are worse than one, because both must be up. A sole voter therefore waits for two other nodes and adds
+/// them one after the other, so there are two voters only briefly.
 /// </remarks>
 internal static class QuorumGrowth
 {
     public const int Voters = 3;
 
-    /// <summary>An observer that has not caught up with the leader's log within this time is not added: it is away, or far behind.</summary>
+    /// <summary>
+    /// An observer that has not caught up with the leader's log within this time is not added: it is away, or far
+    /// behind.
+    /// </summary>
     private const long MaxLagMs = 1000;
 
     /// <summary>
-    /// The observers that have caught up, if they are enough to make three voters. Empty if this node does not lead or has enough voters.
+    /// The observers that have caught up, if they are enough to make three voters. Empty if this node does not lead or
+    /// has enough voters.
     /// </summary>
     public static IReadOnlyList<ReplicaKey> FindEligibleObservers(QuorumStatus status)
     {
@@ -35,8 +42,8 @@ internal static class QuorumGrowth
     }
 
     /// <summary>
-    /// The caught-up observers whose node is a voter with a directory that it no longer has. Empty unless a majority of the voters is present without
-    /// them.
+    /// The caught-up observers whose node is a voter with a directory that it no longer has. Empty unless a majority of
+    /// the voters is present without them.
     /// </summary>
     public static IReadOnlyList<ReplicaKey> FindReplacements(QuorumStatus status)
     {
@@ -52,21 +59,31 @@ internal static class QuorumGrowth
             return [];
         }
 
-        return [.. GetCaughtUpObservers(status).Where(observer => status.Replaced.Any(voter => voter.Id == observer.Id))];
+        return
+        [
+            .. GetCaughtUpObservers(status).Where(observer => status.Replaced.Any(voter => voter.Id == observer.Id)),
+        ];
     }
 
     /// <param name="observers">As <see cref="FindEligibleObservers"/> says.</param>
     /// <param name="responses">The nodes' responses about themselves.</param>
     /// <returns>The next voter; null where those that would vote are not enough to make three.</returns>
     public static HandshakeResponse? ChooseNextVoter(
-        QuorumStatus status, IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<HandshakeResponse> responses)
+        QuorumStatus status,
+        IReadOnlyCollection<ReplicaKey> observers,
+        string clusterId,
+        IEnumerable<HandshakeResponse> responses)
     {
         var willing = FindWillingNodes(observers, clusterId, responses);
         return willing.Count > 0 && CanReachVoterTarget(status, willing.Count) ? willing[0] : null;
     }
 
-    /// <returns>The next node whose old directory should be removed as a voter, so that the node can vote again; null if there is none.</returns>
-    public static HandshakeResponse? ChooseNextReplacement(QuorumStatus status, string clusterId, IEnumerable<HandshakeResponse> responses) =>
+    /// <returns>
+    /// The next node whose old directory should be removed as a voter, so that the node can vote again; null if there
+    /// is none.
+    /// </returns>
+    public static HandshakeResponse? ChooseNextReplacement(
+        QuorumStatus status, string clusterId, IEnumerable<HandshakeResponse> responses) =>
         FindWillingNodes(FindReplacements(status), clusterId, responses).FirstOrDefault();
 
     private static List<HandshakeResponse> FindWillingNodes(
@@ -80,15 +97,19 @@ internal static class QuorumGrowth
     ];
 
     private static IEnumerable<ReplicaKey> GetCaughtUpObservers(QuorumStatus status) =>
-        status.Replicas.Where(replica => !replica.IsVoter && IsCaughtUp(status, replica)).Select(replica => replica.Key);
+        status.Replicas.Where(replica => !replica.IsVoter && IsCaughtUp(status, replica))
+            .Select(replica => replica.Key);
 
-    private static bool IsCaughtUp(QuorumStatus status, ReplicaStatus replica) => replica.LastCaughtUpTimestampMs >= status.AtMs - MaxLagMs;
+    private static bool IsCaughtUp(QuorumStatus status, ReplicaStatus replica) =>
+        replica.LastCaughtUpTimestampMs >= status.AtMs - MaxLagMs;
 
-    private static bool CanReachVoterTarget(QuorumStatus status, int candidateCount) => status.Voters.Count + candidateCount >= Voters;
+    private static bool CanReachVoterTarget(QuorumStatus status, int candidateCount) =>
+        status.Voters.Count + candidateCount >= Voters;
 }
 
 /// <summary>
-/// Adds voters while this node leads the quorum. Otherwise asks the leader which voters have a new directory. Also records whether this node votes.
+/// Adds voters while this node leads the quorum. Otherwise asks the leader which voters have a new directory. Also
+/// records whether this node votes.
 /// </summary>
 internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
 {
@@ -97,11 +118,14 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         public static Check Instance { get; } = new();
     }
 
-    private sealed record Responded(IReadOnlyList<ReplicaKey> Observers, HandshakeResponse?[] Responses) : INoSerializationVerificationNeeded;
+    private sealed record Responded(IReadOnlyList<ReplicaKey> Observers, HandshakeResponse?[] Responses)
+        : INoSerializationVerificationNeeded;
 
-    private sealed record Removed(ReplicaKey Old, HandshakeResponse Newcomer, ErrorCode Error, string? Message) : INoSerializationVerificationNeeded;
+    private sealed record Removed(ReplicaKey Old, HandshakeResponse Newcomer, ErrorCode Error, string? Message)
+        : INoSerializationVerificationNeeded;
 
-    private sealed record Added(HandshakeResponse Newcomer, ErrorCode Error, string? Message) : INoSerializationVerificationNeeded;
+    private sealed record Added(HandshakeResponse Newcomer, ErrorCode Error, string? Message)
+        : INoSerializationVerificationNeeded;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
@@ -114,7 +138,12 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     private bool _isBusy;
     private Task _replacedVotersQuery = Task.CompletedTask;
 
-    public QuorumGrowthActor(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, VoterEligibility own, TimeSpan requestTimeout)
+    public QuorumGrowthActor(
+        ReplicatedMetadataLog quorum,
+        MetadataStore metadata,
+        string clusterId,
+        VoterEligibility own,
+        TimeSpan requestTimeout)
     {
         _quorum = quorum;
         _metadata = metadata;
@@ -129,7 +158,11 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     public ITimerScheduler? Timers { get; set; }
 
     public static Props Props(
-        ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, VoterEligibility own, TimeSpan requestTimeout) =>
+        ReplicatedMetadataLog quorum,
+        MetadataStore metadata,
+        string clusterId,
+        VoterEligibility own,
+        TimeSpan requestTimeout) =>
         Akka.Actor.Props.Create(() => new QuorumGrowthActor(quorum, metadata, clusterId, own, requestTimeout));
 
     protected override void PreStart()
@@ -163,17 +196,21 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         if (observers.Count + replacements.Count > 0)
         {
             _isBusy = true;
-            HandshakeWithCandidatesAsync(Context.System, observers, replacements).PipeOrLog(Self, _logger, otherwise: new Responded(observers, []));
+            HandshakeWithCandidatesAsync(Context.System, observers, replacements)
+                .PipeOrLog(Self, _logger, otherwise: new Responded(observers, []));
         }
     }
 
-    private async Task<Responded> HandshakeWithCandidatesAsync(ActorSystem system, IReadOnlyList<ReplicaKey> observers, IReadOnlyList<ReplicaKey> replacements)
+    private async Task<Responded> HandshakeWithCandidatesAsync(
+        ActorSystem system, IReadOnlyList<ReplicaKey> observers, IReadOnlyList<ReplicaKey> replacements)
     {
         var brokers = _metadata.Current.Brokers;
         var handshakes = new List<Task<HandshakeResponse?>>();
         foreach (var candidate in observers.Union(replacements))
         {
-            if (brokers.TryGetValue(candidate.Id, out var broker) && !broker.Fenced && NodeAddress.Of(broker) is { } address)
+            if (brokers.TryGetValue(candidate.Id, out var broker)
+                && !broker.Fenced
+                && NodeAddress.Of(broker) is { } address)
             {
                 handshakes.Add(HandshakeActor.RequestAsync(system, address, _requestTimeout));
             }
@@ -187,13 +224,16 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     {
         _isBusy = false;
         var status = _quorum.Status;
-        if (QuorumGrowth.ChooseNextReplacement(status, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } replacement)
+        if (QuorumGrowth.ChooseNextReplacement(status, _clusterId, responded.Responses.OfType<HandshakeResponse>())
+            is { } replacement)
         {
             _isBusy = true;
             var old = status.Voters.Find(replacement.NodeId)!.Key;
-            RemoveVoterAsync(old, replacement).PipeOrLog(Self, _logger, otherwise: new Removed(old, replacement, ErrorCode.UnknownServerError, null));
+            RemoveVoterAsync(old, replacement)
+                .PipeOrLog(Self, _logger, otherwise: new Removed(old, replacement, ErrorCode.UnknownServerError, null));
         }
-        else if (QuorumGrowth.ChooseNextVoter(status, responded.Observers, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } newcomer)
+        else if (QuorumGrowth.ChooseNextVoter(
+            status, responded.Observers, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } newcomer)
         {
             _isBusy = true;
             StartAddingVoter(newcomer);
@@ -202,7 +242,12 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
 
     private async Task<Removed> RemoveVoterAsync(ReplicaKey old, HandshakeResponse newcomer)
     {
-        var request = new RemoveRaftVoterRequest { ClusterId = _clusterId, VoterId = old.Id, VoterDirectoryId = old.DirectoryId };
+        var request = new RemoveRaftVoterRequest
+        {
+            ClusterId = _clusterId,
+            VoterId = old.Id,
+            VoterDirectoryId = old.DirectoryId,
+        };
         try
         {
             var response = await _quorum.QueryLeaderAsync<RemoveRaftVoterResponse>(request, ChangeTimeout);
@@ -228,12 +273,17 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         else
         {
             _isBusy = false;
-            _logger.Info("The vote of node {0}'s old directory cannot be removed yet: {1} {2}", removed.Old.Id, removed.Error, removed.Message);
+            _logger.Info(
+                "The vote of node {0}'s old directory cannot be removed yet: {1} {2}",
+                removed.Old.Id,
+                removed.Error,
+                removed.Message);
         }
     }
 
     private void StartAddingVoter(HandshakeResponse newcomer) =>
-        AddVoterAsync(newcomer).PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, null));
+        AddVoterAsync(newcomer)
+            .PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, null));
 
     private async Task<Added> AddVoterAsync(HandshakeResponse newcomer)
     {
@@ -243,7 +293,10 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
             TimeoutMs = (int)ChangeTimeout.TotalMilliseconds,
             VoterId = newcomer.NodeId,
             VoterDirectoryId = newcomer.DirectoryId,
-            Listeners = [new() { Name = newcomer.Quorum.Name, Host = newcomer.Quorum.Host, Port = newcomer.Quorum.Port }],
+            Listeners =
+            [
+                new() { Name = newcomer.Quorum.Name, Host = newcomer.Quorum.Host, Port = newcomer.Quorum.Port },
+            ],
         };
         try
         {
@@ -266,7 +319,8 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         }
         else
         {
-            _logger.Info("Node {0} cannot vote on the metadata yet: {1} {2}", added.Newcomer.NodeId, added.Error, added.Message);
+            _logger.Info(
+                "Node {0} cannot vote on the metadata yet: {1} {2}", added.Newcomer.NodeId, added.Error, added.Message);
         }
     }
 }

@@ -6,8 +6,9 @@ namespace Milena.Host.Membership;
 
 /// <summary>Decides whether this node may be made a voter of the metadata quorum automatically.</summary>
 /// <remarks>
-/// A current or former voter is never added automatically: if an administrator removed it, an administrator must add it again. The file
-/// <c>milena-voted</c> beside the metadata log remembers this after a snapshot has replaced the start of the log. Thread-safe.
+/// A current or former voter is never added automatically: if an administrator removed it, an administrator must add it
+/// again. The file <c>milena-voted</c> beside the metadata log remembers this after a snapshot has replaced the start
+/// of the log. Thread-safe.
 /// </remarks>
 internal sealed class VoterEligibility
 {

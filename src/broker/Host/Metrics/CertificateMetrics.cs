@@ -7,7 +7,8 @@ internal sealed class CertificateMetrics(LocalBroker broker, TimeProvider time) 
 {
     public void Write(MetricsText text)
     {
-        text.Gauge("milena_certificate_days_left", "Days until the certificate of a listener expires; below 0, it has.");
+        text.Gauge(
+            "milena_certificate_days_left", "Days until the certificate of a listener expires; below 0, it has.");
         foreach (var (listener, end) in broker.CertificateEnds)
         {
             text.Add(Math.Round((end - time.GetUtcNow()).TotalDays, 2), ("listener", listener));

@@ -5,14 +5,20 @@ using Milena.Metrics;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>The latest values that each client has pushed to this node (KIP-714), as metrics of the node. Thread-safe.</summary>
-/// <remarks>Clients choose the names and labels, so all of them are bounded. Values beyond a bound are dropped and counted.</remarks>
+/// <summary>
+/// The latest values that each client has pushed to this node (KIP-714), as metrics of the node. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Clients choose the names and labels, so all of them are bounded. Values beyond a bound are dropped and counted.
+/// </remarks>
 internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver, IMetricsSource
 {
     public const int MaxSeries = 20_000;
     public const int MaxSeriesOfClient = 2_000;
 
-    /// <summary>For the node's whole run, because OpenTelemetry keeps an instrument for each name, and takes a thousand in all.</summary>
+    /// <summary>
+    /// For the node's whole run, because OpenTelemetry keeps an instrument for each name, and takes a thousand in all.
+    /// </summary>
     public const int MaxNames = 500;
 
     public const int MaxNameLength = 200;
@@ -24,7 +30,9 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     private const string KafkaPrefix = "org.apache.kafka.";
     private const long LifetimeIntervals = 3;
 
-    /// <summary>Values stay for three intervals, and at least this long, so that the last push of a client that ends is read.</summary>
+    /// <summary>
+    /// Values stay for three intervals, and at least this long, so that the last push of a client that ends is read.
+    /// </summary>
     private static readonly TimeSpan MinLifetime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);
 
@@ -93,7 +101,9 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         }
 
         text.Gauge("milena_client_metrics_clients", "Clients whose pushed metrics this node shows.").Add(pushes.Count);
-        text.Counter("milena_client_metrics_dropped_total", "Pushed values that were beyond a limit, not asked for, or no numbers.").Add(dropped);
+        text.Counter(
+            "milena_client_metrics_dropped_total",
+            "Pushed values that were beyond a limit, not asked for, or no numbers.").Add(dropped);
         var metrics = pushes
             .SelectMany(push => push.Series)
             .GroupBy(series => series.Name)
@@ -176,7 +186,8 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     private void RemoveExpiredPushes()
     {
         _sweptAt = time.GetTimestamp();
-        foreach (var (instanceId, _) in _pushes.Where(push => time.GetElapsedTime(push.Value.At) > push.Value.Lifetime).ToList())
+        foreach (var (instanceId, _) in _pushes.Where(push => time.GetElapsedTime(push.Value.At) > push.Value.Lifetime)
+            .ToList())
         {
             RemovePush(instanceId);
         }
@@ -190,7 +201,9 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         }
     }
 
-    /// <returns>Null if they are beyond a bound. What the broker knows of the client wins over attributes of the same name.</returns>
+    /// <returns>
+    /// Null if they are beyond a bound. What the broker knows of the client wins over attributes of the same name.
+    /// </returns>
     private static (string Name, string Value)[]? BuildLabels(MetricsClient client, PushedPoint point)
     {
         (string Name, string Value)[] clientLabels =
@@ -199,7 +212,8 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
             ("client_software_name", client.SoftwareName), ("client_software_version", client.SoftwareVersion),
         ];
         var attributes = point.Attributes.Take(MaxAttributes + 1).ToList();
-        if (attributes.Count > MaxAttributes || clientLabels.Concat(attributes).Sum(label => label.Name.Length + label.Value.Length) > MaxLabelsLength)
+        if (attributes.Count > MaxAttributes
+            || clientLabels.Concat(attributes).Sum(label => label.Name.Length + label.Value.Length) > MaxLabelsLength)
         {
             return null;
         }
@@ -207,17 +221,24 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         var attributeLabels = attributes
             .Where(attribute => attribute.Name.Length > 0 && attribute.Value.Length > 0)
             .Select(attribute => (Name: ToLabelName(attribute.Name), attribute.Value));
-        return [.. clientLabels.Concat(attributeLabels).DistinctBy(label => label.Name).OrderBy(label => label.Name, StringComparer.Ordinal)];
+        return
+        [
+            .. clientLabels.Concat(attributeLabels)
+                .DistinctBy(label => label.Name)
+                .OrderBy(label => label.Name, StringComparer.Ordinal),
+        ];
     }
 
     private static string ToLabelName(string attributeName)
     {
-        // Prometheus refuses a whole page for one label that starts with a digit, and reserves those that start with two underscores.
+        // Prometheus refuses a whole page for one label that starts with a digit, and reserves those that start with
+        // two underscores.
         var prefix = char.IsAsciiLetter(attributeName[0]) ? "" : "key_";
         return prefix + SanitizeName(attributeName);
     }
 
     /// <summary>In lower case, because the names of OpenTelemetry's instruments ignore case.</summary>
     private static string SanitizeName(string name) =>
-        string.Concat(name.Select(character => char.IsAsciiLetterOrDigit(character) ? char.ToLowerInvariant(character) : '_'));
+        string.Concat(
+            name.Select(character => char.IsAsciiLetterOrDigit(character) ? char.ToLowerInvariant(character) : '_'));
 }

@@ -3,7 +3,10 @@ using Milena.Metrics;
 
 namespace Milena.Host.Metrics;
 
-/// <summary>The metrics that parts of this process publish through their OpenTelemetry meters, such as connectors' record counts.</summary>
+/// <summary>
+/// The metrics that parts of this process publish through their OpenTelemetry meters, such as connectors' record
+/// counts.
+/// </summary>
 /// <remarks>Histograms are given as their count and sum. Observable instruments are read for each page.</remarks>
 internal sealed class MeterMetrics : IMetricsSource, IDisposable
 {
@@ -11,7 +14,9 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
     private readonly SortedDictionary<string, Series> _series = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
 
-    private sealed record Series(Instrument Instrument, Dictionary<string, (KeyValuePair<string, object?>[] Tags, double Sum, long Count)> Values);
+    private sealed record Series(
+        Instrument Instrument,
+        Dictionary<string, (KeyValuePair<string, object?>[] Tags, double Sum, long Count)> Values);
 
     /// <param name="meters">The names of the meters to include.</param>
     public MeterMetrics(params IReadOnlyCollection<string> meters)
@@ -32,9 +37,12 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
-        _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
-        _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<int>(
+            (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<long>(
+            (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<double>(
+            (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
         _listener.Start();
     }
 
@@ -90,7 +98,8 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
         }
     }
 
-    private void RecordMeasurement(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private void RecordMeasurement(
+        Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var key = string.Join('\0', tags.ToArray().Select(tag => $"{tag.Key}={tag.Value}"));
         lock (_lock)
@@ -115,5 +124,6 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
         return series;
     }
 
-    private static string SanitizeName(string name) => string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
+    private static string SanitizeName(string name) =>
+        string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
 }

@@ -5,7 +5,10 @@ namespace Milena.Host.Metrics;
 /// <summary>All metrics of a node, each time that they are asked for.</summary>
 public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
 {
-    /// <summary>The most partitions with their own metrics on one page. Otherwise a metrics server could have to store millions of series.</summary>
+    /// <summary>
+    /// The most partitions with their own metrics on one page. Otherwise a metrics server could have to store millions
+    /// of series.
+    /// </summary>
     public const int MaxPartitions = 20_000;
 
     /// <summary>Shorter than the ten seconds after which Prometheus gives up.</summary>
@@ -27,7 +30,8 @@ public sealed class MetricsPage(IReadOnlyList<IMetricsSource> sources)
         return list;
     }
 
-    private static async Task CollectMetricsAsync(IReadOnlyList<IMetricsSource> sources, MetricsText text, CancellationToken cancellation)
+    private static async Task CollectMetricsAsync(
+        IReadOnlyList<IMetricsSource> sources, MetricsText text, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);

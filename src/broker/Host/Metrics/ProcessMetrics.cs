@@ -10,12 +10,14 @@ internal sealed class ProcessMetrics : IMetricsSource
     public void Write(MetricsText text)
     {
         using var process = Process.GetCurrentProcess();
-        text.Counter("process_cpu_seconds_total", "Processor time in seconds.").Add(process.TotalProcessorTime.TotalSeconds);
+        text.Counter("process_cpu_seconds_total", "Processor time in seconds.")
+            .Add(process.TotalProcessorTime.TotalSeconds);
         text.Gauge("process_resident_memory_bytes", "Memory that the process holds.").Add(process.WorkingSet64);
         text.Gauge("process_start_time_seconds", "When the process started, in seconds since 1970.")
             .Add(new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds() / 1000.0);
         text.Gauge("process_open_fds", "Open files and sockets.").Add(process.HandleCount);
-        text.Gauge("dotnet_gc_heap_size_bytes", "Memory in use by objects.").Add(GC.GetTotalMemory(forceFullCollection: false));
+        text.Gauge("dotnet_gc_heap_size_bytes", "Memory in use by objects.")
+            .Add(GC.GetTotalMemory(forceFullCollection: false));
         text.Counter("dotnet_gc_collections_total", "Garbage collections, by generation.");
         for (var generation = 0; generation <= GC.MaxGeneration; generation++)
         {
@@ -26,6 +28,7 @@ internal sealed class ProcessMetrics : IMetricsSource
             .Add(GC.GetTotalPauseDuration().TotalSeconds);
         text.Gauge("milena_services_memory_reserved_bytes", "Memory that the services above the broker have reserved.")
             .Add(ServiceMemory.OfProcess.ReservedBytes);
-        text.Gauge("milena_services_memory_limit_bytes", "The memory budget of the services above the broker.").Add(ServiceMemory.OfProcess.MaxBytes);
+        text.Gauge("milena_services_memory_limit_bytes", "The memory budget of the services above the broker.")
+            .Add(ServiceMemory.OfProcess.MaxBytes);
     }
 }

@@ -5,13 +5,17 @@ namespace Milena.Host.Metrics;
 /// <summary>One value that a client has pushed.</summary>
 /// <param name="Rises">Whether it is a total that only grows.</param>
 /// <param name="Value">Null for a metric that is neither a gauge nor a sum, and for a point without a number.</param>
-/// <param name="Attributes">Those of the point, then those of its resource. They are decoded while they are enumerated.</param>
-internal readonly record struct PushedPoint(string Name, bool Rises, double? Value, IEnumerable<(string Name, string Value)> Attributes);
+/// <param name="Attributes">
+/// Those of the point, then those of its resource. They are decoded while they are enumerated.
+/// </param>
+internal readonly record struct PushedPoint(
+    string Name, bool Rises, double? Value, IEnumerable<(string Name, string Value)> Attributes);
 
 /// <summary>Reads the gauges and sums of OpenTelemetry's <c>MetricsData</c>.</summary>
 /// <remarks>
-/// OpenTelemetry's library only writes this format. The numbers of the fields are those of <c>opentelemetry/proto/metrics/v1/metrics.proto</c>.
-/// Enumerating malformed bytes throws <see cref="InvalidProtocolBufferException"/>.
+/// OpenTelemetry's library only writes this format. The numbers of the fields are those of
+/// <c>opentelemetry/proto/metrics/v1/metrics.proto</c>. Enumerating malformed bytes throws
+/// <see cref="InvalidProtocolBufferException"/>.
 /// </remarks>
 internal static class PushedPoints
 {
@@ -70,7 +74,8 @@ internal static class PushedPoints
         }
     }
 
-    private static IEnumerable<PushedPoint> ReadPoints(ByteString metric, List<(string Name, string Value)> resourceAttributes)
+    private static IEnumerable<PushedPoint> ReadPoints(
+        ByteString metric, List<(string Name, string Value)> resourceAttributes)
     {
         var name = FindLastField(metric, MetricName)?.Bytes.ToStringUtf8() ?? "";
         if (FindLastField(metric, Gauge, Sum) is not { } data)
@@ -120,7 +125,10 @@ internal static class PushedPoints
 
     /// <summary>In Protobuf, the last value of a field or a <c>oneof</c> wins.</summary>
     private static Field? FindLastField(ByteString message, params int[] numbers) =>
-        ReadFields(message).Where(field => numbers.Contains(field.Number)).Select(field => (Field?)field).LastOrDefault();
+        ReadFields(message)
+            .Where(field => numbers.Contains(field.Number))
+            .Select(field => (Field?)field)
+            .LastOrDefault();
 
     private static IEnumerable<Field> ReadFields(ByteString message)
     {

@@ -14,21 +14,27 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
     private static readonly (RequestPart Part, string Name, string What)[] Parts =
     [
         (RequestPart.Total, "totaltimems", "from the arrival of a request until its response has left"),
-        (RequestPart.RequestQueue, "requestqueuetimems", "until the handler begins: decoding, and earlier requests of the connection"),
+        (RequestPart.RequestQueue, "requestqueuetimems",
+            "until the handler begins: decoding, and earlier requests of the connection"),
         (RequestPart.Local, "localtimems", "that the handler works before it first waits"),
-        (RequestPart.Remote, "remotetimems", "that the handler waits: for the log, followers, a coordinator, the controller or new records"),
-        (RequestPart.ResponseQueue, "responsequeuetimems", "that a response waits for earlier responses of its connection"),
+        (RequestPart.Remote, "remotetimems",
+            "that the handler waits: for the log, followers, a coordinator, the controller or new records"),
+        (RequestPart.ResponseQueue, "responsequeuetimems",
+            "that a response waits for earlier responses of its connection"),
         (RequestPart.ResponseSend, "responsesendtimems", "for encoding a response and writing it to the socket"),
-        (RequestPart.Throttle, "throttletimems", "that clients are asked to pause for exceeding a quota, which are no part of the total"),
+        (RequestPart.Throttle, "throttletimems",
+            "that clients are asked to pause for exceeding a quota, which are no part of the total"),
     ];
 
     public void Write(MetricsText text)
     {
         var apis = (ports.Times?.Kinds ?? []).GroupBy(kind => kind.Key).ToList();
-        text.Counter("kafka_network_requestmetrics_requests_total", "Requests that got a response, by kind and version.");
+        text.Counter(
+            "kafka_network_requestmetrics_requests_total", "Requests that got a response, by kind and version.");
         foreach (var api in apis)
         {
-            foreach (var version in api.SelectMany(kind => kind.ByVersion).GroupBy(entry => entry.Version, entry => entry.Count))
+            foreach (var version in api.SelectMany(kind => kind.ByVersion)
+                .GroupBy(entry => entry.Version, entry => entry.Count))
             {
                 text.Add(version.Sum(), ("request", $"{api.Key}"), ("version", $"{version.Key}"));
             }
@@ -36,7 +42,9 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
 
         foreach (var (part, name, description) in Parts)
         {
-            text.Summary($"kafka_network_requestmetrics_{name}", $"Milliseconds {description}. Quantiles are of the last minutes.");
+            text.Summary(
+                $"kafka_network_requestmetrics_{name}",
+                $"Milliseconds {description}. Quantiles are of the last minutes.");
             foreach (var api in apis)
             {
                 WriteApiTimes(text, api, part);
@@ -72,7 +80,10 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
         var request = ("request", kind);
         foreach (var quantile in Quantiles)
         {
-            text.Add(reading.Quantile(quantile).TotalMilliseconds, request, ("quantile", quantile.ToString("0.00#", CultureInfo.InvariantCulture)));
+            text.Add(
+                reading.Quantile(quantile).TotalMilliseconds,
+                request,
+                ("quantile", quantile.ToString("0.00#", CultureInfo.InvariantCulture)));
         }
 
         text.AddTo("_sum", reading.Sum.TotalMilliseconds, request).AddTo("_count", reading.Count, request);

@@ -11,17 +11,19 @@ namespace Milena.Host.Modules;
 
 /// <summary>What modules get from a node, and the parts that they give to it and to each other.</summary>
 /// <remarks>
-/// Parts are found by their types. The host looks for <see cref="INodeService"/>, <see cref="IServiceEndpoint"/>, <see cref="IHealthCheck"/>,
-/// <see cref="INodeReports"/> and <see cref="Metrics.IMetricsSource"/>, and for the broker's <c>IRecordSchemas</c>, <c>IMirrorSupervisors</c> and
-/// <c>ISourceOffsets</c>. Services start after the host's own, in the order in which they were added. Parts are added only before the start, so any
-/// thread may look for them afterwards.
+/// Parts are found by their types. The host looks for <see cref="INodeService"/>, <see cref="IServiceEndpoint"/>,
+/// <see cref="IHealthCheck"/>, <see cref="INodeReports"/> and <see cref="Metrics.IMetricsSource"/>, and for the
+/// broker's <c>IRecordSchemas</c>, <c>IMirrorSupervisors</c> and <c>ISourceOffsets</c>. Services start after the host's
+/// own, in the order in which they were added. Parts are added only before the start, so any thread may look for them
+/// afterwards.
 /// </remarks>
 public sealed class NodeContext
 {
     private readonly List<object> _parts = [];
     private readonly Dictionary<string, HttpPort> _ports;
 
-    internal NodeContext(NodeConfiguration configuration, IClusterAccess cluster, NodeHttp http, ILoggerFactory logs, TimeProvider time)
+    internal NodeContext(
+        NodeConfiguration configuration, IClusterAccess cluster, NodeHttp http, ILoggerFactory logs, TimeProvider time)
     {
         Configuration = configuration;
         Cluster = cluster;
@@ -40,7 +42,10 @@ public sealed class NodeContext
     /// <summary>Null on a node without the broker role.</summary>
     public LocalBroker? Broker => Cluster as LocalBroker;
 
-    /// <summary>The cluster's <see cref="MirrorIdentities.SlotOf">slot</see>; null if it has none, and on a node without the broker role.</summary>
+    /// <summary>
+    /// The cluster's <see cref="MirrorIdentities.SlotOf">slot</see>; null if it has none, and on a node without the
+    /// broker role.
+    /// </summary>
     public int? IdentitySlot => Broker is { } broker ? MirrorIdentities.SlotOf(broker.Metadata.Current) : null;
 
     public NodeHttp Http { get; }
@@ -71,13 +76,16 @@ public sealed class NodeContext
     /// <exception cref="InvalidOperationException">No module has added such a part so far.</exception>
     public T Get<T>()
         where T : class =>
-        Find<T>() ?? throw new InvalidOperationException($"The node has no {typeof(T).Name}: its module is missing, or comes too late in the list.");
+        Find<T>()
+        ?? throw new InvalidOperationException(
+            $"The node has no {typeof(T).Name}: its module is missing, or comes too late in the list.");
 
     internal HttpPort PortOf(ServicePort port) => _ports[port.Key];
 
     /// <param name="port">A <see cref="ServicePort.Key"/>.</param>
     /// <returns>Null if the node has no such module.</returns>
-    public IServiceEndpoint? EndpointOf(string port) => All<IServiceEndpoint>().FirstOrDefault(endpoint => endpoint.Port.Key == port);
+    public IServiceEndpoint? EndpointOf(string port) =>
+        All<IServiceEndpoint>().FirstOrDefault(endpoint => endpoint.Port.Key == port);
 
     /// <summary>A client with the rights of a service of this node.</summary>
     /// <param name="service">The name of its principal, and its client id.</param>
@@ -88,12 +96,18 @@ public sealed class NodeContext
     public MilenaClient CreateClient(Requester requester, string clientId, bool allowTopicCreation)
     {
         var (transport, address) = Cluster.Reach(requester);
-        return MilenaClient.Connect(transport, address, ClientOptionsOf(clientId) with { AllowTopicCreation = allowTopicCreation });
+        return MilenaClient.Connect(
+            transport, address, ClientOptionsOf(clientId) with { AllowTopicCreation = allowTopicCreation });
     }
 
     /// <summary>The options of a service's client, whose buffers count in the services' memory budget.</summary>
-    public ClientOptions ClientOptionsOf(string clientId) => new() { ClientId = clientId, Logs = Logs, Memory = ServiceMemory.OfProcess };
+    public ClientOptions ClientOptionsOf(string clientId) =>
+        new() { ClientId = clientId, Logs = Logs, Memory = ServiceMemory.OfProcess };
 
-    /// <summary>No user can log in as a service. One that forwards the requests of clients without a login gets only what the ACLs allow.</summary>
-    public static Requester RequesterOf(string service) => new(Principal.Service(service), IPAddress.Loopback.ToString());
+    /// <summary>
+    /// No user can log in as a service. One that forwards the requests of clients without a login gets only what the
+    /// ACLs allow.
+    /// </summary>
+    public static Requester RequesterOf(string service) =>
+        new(Principal.Service(service), IPAddress.Loopback.ToString());
 }

@@ -2,10 +2,13 @@ using Milena.Host.Configuration;
 
 namespace Milena.Host.Modules;
 
-/// <summary>What a layer above the broker adds to a node: settings, ports, services, health checks, metrics and commands.</summary>
+/// <summary>
+/// What a layer above the broker adds to a node: settings, ports, services, health checks, metrics and commands.
+/// </summary>
 /// <remarks>
-/// A module has no state, so one instance serves every node of a process. Its members run in the order of the node's list of modules. They are
-/// asked at each start of the program, so they should load no large assembly before a service needs it.
+/// A module has no state, so one instance serves every node of a process. Its members run in the order of the node's
+/// list of modules. They are asked at each start of the program, so they should load no large assembly before a service
+/// needs it.
 /// </remarks>
 public abstract class NodeModule
 {
@@ -15,7 +18,9 @@ public abstract class NodeModule
     /// <summary>Its other settings that begin with <c>milena.</c></summary>
     public virtual IReadOnlyList<string> Keys => [];
 
-    /// <summary>Names that other products use, each with the name under which <see cref="GivenSettings.Own"/> has the value.</summary>
+    /// <summary>
+    /// Names that other products use, each with the name under which <see cref="GivenSettings.Own"/> has the value.
+    /// </summary>
     public virtual IEnumerable<(string Alias, string Key)> Aliases => [];
 
     public virtual IReadOnlyList<SettingSection> Sections => [];
@@ -30,17 +35,25 @@ public abstract class NodeModule
     /// <exception cref="StartupException">A value does not fit.</exception>
     public virtual object? ReadSettings(GivenSettings given) => null;
 
-    /// <summary>The topics with its essential state. The controller replicates them as it does the offsets of groups.</summary>
+    /// <summary>
+    /// The topics with its essential state. The controller replicates them as it does the offsets of groups.
+    /// </summary>
     public virtual IEnumerable<string> StateTopics(NodeConfiguration configuration) => [];
 
-    /// <summary>Adds its parts to a node that has not started yet. This also happens where its ports are switched off.</summary>
+    /// <summary>
+    /// Adds its parts to a node that has not started yet. This also happens where its ports are switched off.
+    /// </summary>
     public virtual void AddTo(NodeContext node)
     {
     }
 }
 
-/// <summary>The settings of another product. Their module checks them with <see cref="GivenSettings.CheckKeys"/>.</summary>
-/// <param name="Name">Keys that begin with it and a dot belong to the section, and so do variables that begin with it in upper case.</param>
+/// <summary>
+/// The settings of another product. Their module checks them with <see cref="GivenSettings.CheckKeys"/>.
+/// </summary>
+/// <param name="Name">
+/// Keys that begin with it and a dot belong to the section, and so do variables that begin with it in upper case.
+/// </param>
 /// <param name="KeepsPrefix">Whether the product's own names begin with <paramref name="Name"/>.</param>
 public sealed record SettingSection(string Name, bool KeepsPrefix = false)
 {

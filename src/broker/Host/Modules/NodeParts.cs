@@ -1,6 +1,8 @@
 namespace Milena.Host.Modules;
 
-/// <summary>The endpoint that serves a <see cref="ServicePort"/>, for the startup banner and for other modules.</summary>
+/// <summary>
+/// The endpoint that serves a <see cref="ServicePort"/>, for the startup banner and for other modules.
+/// </summary>
 public interface IServiceEndpoint
 {
     ServicePort Port { get; }

@@ -6,13 +6,18 @@ using Milena.Platform;
 
 namespace Milena.Host.Modules;
 
-/// <summary>Binds a port at the node's start, and loads its server at the first connection, or once its <see cref="WorkTopic"/> exists.</summary>
+/// <summary>
+/// Binds a port at the node's start, and loads its server at the first connection, or once its <see cref="WorkTopic"/>
+/// exists.
+/// </summary>
 /// <remarks>
-/// Connections wait until the server is loaded. After the node's start, a shortage postpones the load. With any other failure, the port closes, the
-/// readiness probe warns, and the node runs on.
-/// Members that run before <see cref="StartServerAsync"/> must not use the server's types, because that loads their assemblies.
+/// Connections wait until the server is loaded. After the node's start, a shortage postpones the load. With any other
+/// failure, the port closes, the readiness probe warns, and the node runs on.
+/// Members that run before <see cref="StartServerAsync"/> must not use the server's types, because that loads their
+/// assemblies.
 /// </remarks>
-public abstract partial class OnDemandService(NodeContext node, ServicePort port) : INodeService, IServiceEndpoint, IHealthCheck
+public abstract partial class OnDemandService(NodeContext node, ServicePort port)
+    : INodeService, IServiceEndpoint, IHealthCheck
 {
     /// <summary>The loader, the web server's timer, and the first two service threads.</summary>
     private const int ThreadsNeededToLoad = 4;
@@ -270,9 +275,12 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
     [LoggerMessage(Level = LogLevel.Warning, Message = "This node loads the {Api} when a shortage has ended: {Reason}")]
     private static partial void LoadPostponed(ILogger log, string api, string reason);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "The {Api} failed to load. This node runs without it until its next start")]
+    [LoggerMessage(
+        Level = LogLevel.Error, Message = "The {Api} failed to load. This node runs without it until its next start")]
     private static partial void NotLoaded(ILogger log, string api, Exception cause);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The {Api} cannot wait for its first connection, and tries again in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The {Api} cannot wait for its first connection, and tries again in {Pause}")]
     private static partial void NotWatching(ILogger log, string api, TimeSpan pause, Exception cause);
 }

@@ -34,7 +34,10 @@ public sealed record ServicePort(string Key, string Name, int DefaultPort, strin
 
     public PortRights Rights { get; init; }
 
-    /// <summary>Chooses the address in place of the usual rule, and returns null for none. The ports before this one have theirs by then.</summary>
+    /// <summary>
+    /// Chooses the address in place of the usual rule, and returns null for none. The ports before this one have theirs
+    /// by then.
+    /// </summary>
     public Func<GivenSettings, ServiceAddress?>? ChooseAddress { get; init; }
 
     /// <summary>Says in the help when the default applies, if it does not always.</summary>

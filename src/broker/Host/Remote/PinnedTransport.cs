@@ -4,27 +4,34 @@ using Milena.Wire;
 namespace Milena.Host.Remote;
 
 /// <summary>Connects only to brokers of the cluster that it has reached first. Thread-safe.</summary>
-/// <remarks>The services would take another cluster at the same address for their own, and write their schemas and results into it.</remarks>
+/// <remarks>
+/// The services would take another cluster at the same address for their own, and write their schemas and results into
+/// it.
+/// </remarks>
 internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminator) : ITransport
 {
     private string? _clusterId;
 
     public bool RespondsInOrder => inner.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         var connection = await inner.ConnectAsync(host, port, clientId, timeout, cancellation);
         try
         {
             var request = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
-            using var response = await connection.AskAsync<MetadataResponse>(ApiKey.Metadata, request, timeout, cancellation);
+            using var response =
+                await connection.AskAsync<MetadataResponse>(ApiKey.Metadata, request, timeout, cancellation);
             PinOrVerifyClusterId($"{host}:{port}", response.Message.ClusterId);
             return connection;
         }
         catch (NotSupportedException e)
         {
             await connection.DisposeAsync();
-            throw new IOException($"{host}:{port} does not serve Metadata requests. If that is a controller's port, name a broker's instead.", e);
+            throw new IOException(
+                $"{host}:{port} does not serve Metadata requests. If that is a controller's port, name a broker's instead.",
+                e);
         }
         catch
         {
@@ -33,7 +40,9 @@ internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminato
         }
     }
 
-    /// <summary>Does nothing: all clients of the node share this transport, and each closes its own connections.</summary>
+    /// <summary>
+    /// Does nothing: all clients of the node share this transport, and each closes its own connections.
+    /// </summary>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private void PinOrVerifyClusterId(string address, string? clusterId)

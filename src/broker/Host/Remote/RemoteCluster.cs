@@ -11,7 +11,10 @@ using Milena.Wire;
 
 namespace Milena.Host.Remote;
 
-/// <summary>The cluster of a node without the broker role: Milena or any Kafka, over TCP, with one login for all services and their users.</summary>
+/// <summary>
+/// The cluster of a node without the broker role: Milena or any Kafka, over TCP, with one login for all services and
+/// their users.
+/// </summary>
 internal sealed partial class RemoteCluster : IClusterAccess, INodeService
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
@@ -28,16 +31,25 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     private Task _watching = Task.CompletedTask;
     private volatile string? _lastError;
 
-    public RemoteCluster(NodeConfiguration configuration, RemoteSettings settings, NodeTerminator terminator, ILoggerFactory logs, TimeProvider time)
+    public RemoteCluster(
+        NodeConfiguration configuration,
+        RemoteSettings settings,
+        NodeTerminator terminator,
+        ILoggerFactory logs,
+        TimeProvider time)
     {
         _settings = settings;
         _time = time;
         _log = logs.CreateLogger(NodeLog.Category);
         _transport = new PinnedTransport(new TcpTransport(settings.Security), terminator);
-        _client = MilenaClient.Connect(_transport, settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
+        _client = MilenaClient.Connect(
+            _transport, settings.Servers, new ClientOptions { ClientId = "milena-node", CallTimeout = CheckTimeout });
         _directory = new(() => ServiceDirectory.Open(configuration.FirstDirectory));
         _system = new(() => ActorSystem.Create(
-            "milena", BootstrapSetup.Create().WithConfig(AkkaSettings.WithoutCluster(configuration)).And(new NodeLogsSetup(logs))));
+            "milena",
+            BootstrapSetup.Create()
+                .WithConfig(AkkaSettings.WithoutCluster(configuration))
+                .And(new NodeLogsSetup(logs))));
     }
 
     public string Name => "cluster";
@@ -76,7 +88,8 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
             await Task.Delay(CheckInterval, _time, stopping);
         }
 
-        _watching = SupervisedLoop.Restarts((error, _) => IsUnreachable(_log, _settings.Servers, error.Message)).Start(MonitorConnectivityAsync, _stopping.Token);
+        _watching = SupervisedLoop.Restarts((error, _) => IsUnreachable(_log, _settings.Servers, error.Message))
+            .Start(MonitorConnectivityAsync, _stopping.Token);
     }
 
     public async Task StopAsync()
@@ -133,7 +146,9 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "This node cannot reach the cluster at {Servers}, and keeps trying: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "This node cannot reach the cluster at {Servers}, and keeps trying: {Reason}")]
     private static partial void IsUnreachable(ILogger log, string servers, string reason);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "This node has reached the cluster at {Servers}")]

@@ -6,7 +6,10 @@ using Milena.Wire;
 
 namespace Milena.Host.Remote;
 
-/// <summary>How a node without the broker role reaches its cluster, and the services that other nodes run: the settings of a Kafka client.</summary>
+/// <summary>
+/// How a node without the broker role reaches its cluster, and the services that other nodes run: the settings of a
+/// Kafka client.
+/// </summary>
 /// <remarks>Not a record, so that no password is in a <see cref="object.ToString"/>.</remarks>
 public sealed class RemoteSettings
 {
@@ -17,7 +20,10 @@ public sealed class RemoteSettings
     private const string BootstrapServers = "bootstrap.servers";
 
     private static readonly KnownKeys KnownClientKeys = new(
-        [BootstrapServers, RegistryUrl, ConnectUrl, SqlUrl, "basic.auth.credentials.source", "basic.auth.user.info", .. ClientKeys.Security])
+        [
+            BootstrapServers, RegistryUrl, ConnectUrl, SqlUrl, "basic.auth.credentials.source", "basic.auth.user.info",
+            .. ClientKeys.Security,
+        ])
     {
         WithoutEffect = new(ClientKeys.All),
     };
@@ -29,7 +35,8 @@ public sealed class RemoteSettings
     private RemoteSettings(Dictionary<string, string> settings)
     {
         _settings = settings;
-        Servers = string.Join(',', SettingDefinition.SplitList(FindSetting(BootstrapServers) ?? "").Select(ParseBroker));
+        Servers = string.Join(
+            ',', SettingDefinition.SplitList(FindSetting(BootstrapServers) ?? "").Select(ParseBroker));
         if (Servers.Length == 0)
         {
             throw new StartupException(
@@ -45,7 +52,8 @@ public sealed class RemoteSettings
             _trusted = new CertificateStores(tls, TimeProvider.System).Current.Trusted;
         }
 
-        _urls = new[] { RegistryUrl, ConnectUrl, SqlUrl }.Where(key => FindSetting(key) is not null).ToDictionary(key => key, ParseUrl);
+        _urls = new[] { RegistryUrl, ConnectUrl, SqlUrl }.Where(key => FindSetting(key) is not null)
+            .ToDictionary(key => key, ParseUrl);
     }
 
     public string Servers { get; }
@@ -55,10 +63,14 @@ public sealed class RemoteSettings
     /// <param name="key"><see cref="RegistryUrl"/>, <see cref="ConnectUrl"/> or <see cref="SqlUrl"/>.</param>
     public Uri? UrlOf(string key) => _urls.GetValueOrDefault(key);
 
-    /// <summary>For requests to those services, with the login in <c>basic.auth.user.info</c>. The caller disposes it.</summary>
+    /// <summary>
+    /// For requests to those services, with the login in <c>basic.auth.user.info</c>. The caller disposes it.
+    /// </summary>
     public HttpMessageHandler CreateHandler() => new BasicLoginHandler(FindSetting("basic.auth.user.info"), _trusted);
 
-    /// <exception cref="StartupException">The address is missing, a value does not fit, or a setting needs a broker.</exception>
+    /// <exception cref="StartupException">
+    /// The address is missing, a value does not fit, or a setting needs a broker.
+    /// </exception>
     internal static RemoteSettings Read(GivenSettings given)
     {
         RejectBrokerOnlySettings(given);
@@ -72,7 +84,8 @@ public sealed class RemoteSettings
         given.Warnings.AddRange(settings.Keys.Select(FindKeyWarning).OfType<string>());
         if (given.Own.ContainsKey(NodeKeys.Join))
         {
-            given.Warnings.Add($"{NodeKeys.Join} has no effect without the role '{NodeRoles.Broker}': this node is a client of its cluster.");
+            given.Warnings.Add(
+                $"{NodeKeys.Join} has no effect without the role '{NodeRoles.Broker}': this node is a client of its cluster.");
         }
 
         try
@@ -89,21 +102,26 @@ public sealed class RemoteSettings
     /// Nodes of all roles may share a file or an environment, so client settings cause only a warning if the broker
     /// role is set explicitly.
     /// </summary>
-    /// <exception cref="StartupException">The node has client settings and no roles, and would start a cluster of its own.</exception>
+    /// <exception cref="StartupException">
+    /// The node has client settings and no roles, and would start a cluster of its own.
+    /// </exception>
     internal static void CheckOnBroker(GivenSettings given)
     {
         foreach (var key in GetClientKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig)))
         {
             if (!given.Own.ContainsKey(NodeKeys.Roles))
             {
-                throw new StartupException($"{key} is for a node without a broker: name its services, as in --roles sql,connect.");
+                throw new StartupException(
+                    $"{key} is for a node without a broker: name its services, as in --roles sql,connect.");
             }
 
             given.Warnings.Add($"{key} has no effect on a node with the role '{NodeRoles.Broker}'.");
         }
     }
 
-    /// <summary>Kafka's clients ignore a listener's name before the address, and the files of schema registries have one.</summary>
+    /// <summary>
+    /// Kafka's clients ignore a listener's name before the address, and the files of schema registries have one.
+    /// </summary>
     private static HostPort ParseBroker(string text)
     {
         var address = text.Split("://")[^1];
@@ -142,7 +160,8 @@ public sealed class RemoteSettings
 
         if (!string.IsNullOrEmpty(given.Own.GetValueOrDefault(NodeKeys.AuditTopic)))
         {
-            throw new StartupException($"{NodeKeys.AuditTopic} needs the role '{NodeRoles.Broker}'. Remove the setting, or add the role.");
+            throw new StartupException(
+                $"{NodeKeys.AuditTopic} needs the role '{NodeRoles.Broker}'. Remove the setting, or add the role.");
         }
     }
 
@@ -151,7 +170,8 @@ public sealed class RemoteSettings
         try
         {
             var settings = new Dictionary<string, string>();
-            var text = TextFile.DecodeSecrets(File.ReadAllBytes(path), Comments.Properties, notice => warnings.Add($"{path}: {notice}"));
+            var text = TextFile.DecodeSecrets(
+                File.ReadAllBytes(path), Comments.Properties, notice => warnings.Add($"{path}: {notice}"));
             foreach (var (key, value) in JavaProperties.Parse(text))
             {
                 settings[key] = value.Trim();
@@ -159,7 +179,8 @@ public sealed class RemoteSettings
 
             return settings;
         }
-        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or EncodingException)
+        catch (Exception e)
+            when (e is FormatException or IOException or UnauthorizedAccessException or EncodingException)
         {
             throw new StartupException($"The file {path} in --client-config cannot be read: {e.Message}");
         }
@@ -170,7 +191,8 @@ public sealed class RemoteSettings
     /// <remarks>The error leaves the value out, because it may have a password in it.</remarks>
     private Uri ParseUrl(string key)
     {
-        if (FindSetting(key) is not { } text || TryParseBaseUrl(text) is not { Scheme: "http" or "https", UserInfo: "" } url)
+        if (FindSetting(key) is not { } text
+            || TryParseBaseUrl(text) is not { Scheme: "http" or "https", UserInfo: "" } url)
         {
             throw new FormatException($"{key} must be one URL with http or https and without a user.");
         }

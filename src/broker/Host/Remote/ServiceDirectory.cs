@@ -5,10 +5,12 @@ using Milena.Storage;
 
 namespace Milena.Host.Remote;
 
-/// <summary>The data directory of a node without the broker role. It holds the node's id, and is locked as a broker's is.</summary>
+/// <summary>
+/// The data directory of a node without the broker role. It holds the node's id, and is locked as a broker's is.
+/// </summary>
 /// <remarks>
-/// No controller gives such a node an id, and two nodes with the default one would fence each other in the groups of SQL's queries. So the id is
-/// random, and above those that people give to brokers.
+/// No controller gives such a node an id, and two nodes with the default one would fence each other in the groups of
+/// SQL's queries. So the id is random, and above those that people give to brokers.
 /// </remarks>
 internal sealed class ServiceDirectory(int nodeId, IDisposable directoryLock) : IDisposable
 {
@@ -26,10 +28,13 @@ internal sealed class ServiceDirectory(int nodeId, IDisposable directoryLock) : 
         {
             disk.CreateFolder(path);
             directoryLock = disk.TryLock(Path.Combine(path, LogDirectory.LockFile))
-                ?? throw new StartupException($"Another node uses the directory {path}. Give this one a directory of its own with --data.");
+                ?? throw new StartupException(
+                    $"Another node uses the directory {path}. Give this one a directory of its own with --data.");
             var file = Path.Combine(path, IdFile);
             // A lost id costs one rebalance, so a damaged file is replaced.
-            if (!File.Exists(file) || !int.TryParse(File.ReadAllText(file), CultureInfo.InvariantCulture, out var id) || id < MinId)
+            if (!File.Exists(file)
+                || !int.TryParse(File.ReadAllText(file), CultureInfo.InvariantCulture, out var id)
+                || id < MinId)
             {
                 id = Random.Shared.Next(MinId, int.MaxValue);
                 disk.Replace(file, Encoding.ASCII.GetBytes(id.ToString(CultureInfo.InvariantCulture)), sync: true);
@@ -40,7 +45,8 @@ internal sealed class ServiceDirectory(int nodeId, IDisposable directoryLock) : 
         catch (Exception e) when (e.IsDiskError())
         {
             directoryLock?.Dispose();
-            throw new StartupException($"The directory {path} cannot be used: {e.Message.TrimEnd('.')}. Choose another one with --data.");
+            throw new StartupException(
+                $"The directory {path} cannot be used: {e.Message.TrimEnd('.')}. Choose another one with --data.");
         }
     }
 

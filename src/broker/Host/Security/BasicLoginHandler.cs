@@ -6,7 +6,10 @@ using Milena.Wire;
 
 namespace Milena.Host;
 
-/// <summary>Sends requests to services outside of this node. It uses nothing of the node's own identity: no certificate and no token.</summary>
+/// <summary>
+/// Sends requests to services outside of this node. It uses nothing of the node's own identity: no certificate and no
+/// token.
+/// </summary>
 public sealed class BasicLoginHandler : DelegatingHandler
 {
     private readonly AuthenticationHeaderValue? _login;
@@ -24,7 +27,8 @@ public sealed class BasicLoginHandler : DelegatingHandler
         });
     }
 
-    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    protected override Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage request, CancellationToken cancellationToken)
     {
         request.Headers.Authorization = _login;
         return base.SendAsync(request, cancellationToken);

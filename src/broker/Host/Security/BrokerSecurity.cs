@@ -12,14 +12,18 @@ internal sealed record BrokerLogin(string Listener, string User, string Password
     public override string ToString() => $"{User} at {Listener}";
 }
 
-/// <summary>How this node authenticates to other brokers, on their shared listener (<c>inter.broker.listener.name</c>).</summary>
+/// <summary>
+/// How this node authenticates to other brokers, on their shared listener (<c>inter.broker.listener.name</c>).
+/// </summary>
 internal static class BrokerSecurity
 {
     private const short PlaintextProtocol = 0;
     private const string PlainMechanism = "PLAIN";
 
     /// <returns>Null where that listener has neither TLS nor SASL.</returns>
-    /// <exception cref="StartupException">Other brokers would not let this one in: a setting is missing, or not understood.</exception>
+    /// <exception cref="StartupException">
+    /// Other brokers would not let this one in: a setting is missing, or not understood.
+    /// </exception>
     public static ClientSecurity? Of(NodeConfiguration configuration)
     {
         var listener = FindInterBrokerListener(configuration);
@@ -52,7 +56,8 @@ internal static class BrokerSecurity
     /// <returns>Null where brokers do not log in by PLAIN, or a setting for that is missing.</returns>
     public static BrokerLogin? FindPlainLogin(NodeConfiguration configuration)
     {
-        if (FindInterBrokerListener(configuration) is not { HasSasl: true } listener || GetInterBrokerMechanism(configuration) != PlainMechanism)
+        if (FindInterBrokerListener(configuration) is not { HasSasl: true } listener
+            || GetInterBrokerMechanism(configuration) != PlainMechanism)
         {
             return null;
         }
@@ -69,9 +74,11 @@ internal static class BrokerSecurity
         return new BrokerLogin(listener.Name, user, password);
     }
 
-    private static string GetInterBrokerMechanism(NodeConfiguration configuration) => configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol");
+    private static string GetInterBrokerMechanism(NodeConfiguration configuration) =>
+        configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol");
 
-    private static string? FindListenerSetting(NodeConfiguration configuration, Listener listener, string mechanism, string name) =>
+    private static string? FindListenerSetting(
+        NodeConfiguration configuration, Listener listener, string mechanism, string name) =>
         configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, name, mechanism))
         ?? configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, name))
         ?? configuration.Kafka.FindSet(name);

@@ -48,7 +48,8 @@ internal sealed class ClusterTls
         }
         catch (FormatException e)
         {
-            throw new StartupException($"{NodeKeys.ClusterTls} is true, and the nodes cannot talk to each other: {e.Message}");
+            throw new StartupException(
+                $"{NodeKeys.ClusterTls} is true, and the nodes cannot talk to each other: {e.Message}");
         }
     }
 
@@ -83,7 +84,8 @@ internal sealed class ClusterTls
 
     private static string? FindTlsSetting(StaticSettings kafka, string? listener, string name)
     {
-        // Use the settings of the inter-broker listener first: the trust store for all listeners may also cover client certificates.
+        // Use the settings of the inter-broker listener first: the trust store for all listeners may also cover client
+        // certificates.
         if (listener is not null && kafka.FindSet(ListenerSettings.NameOf(listener, name)) is { } value)
         {
             return value;

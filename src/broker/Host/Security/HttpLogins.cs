@@ -12,12 +12,21 @@ using Milena.Security.Tokens;
 
 namespace Milena.Host;
 
-/// <summary>Logins at the node's HTTP services: users as at its Kafka listeners, and the services of this node themselves.</summary>
+/// <summary>
+/// Logins at the node's HTTP services: users as at its Kafka listeners, and the services of this node themselves.
+/// </summary>
 /// <param name="passwords">Null where clients may not log in by Basic.</param>
 /// <param name="tokens">Null where clients may not log in by Bearer.</param>
-/// <param name="failureDelay">The delay before a failed login gets its response (<c>connection.failed.authentication.delay.ms</c>).</param>
+/// <param name="failureDelay">
+/// The delay before a failed login gets its response (<c>connection.failed.authentication.delay.ms</c>).
+/// </param>
 internal sealed class HttpLogins(
-    IPasswords? passwords, ITokens? tokens, IAuthorizer authorizer, TimeSpan failureDelay, TimeProvider time, ILogger log) : IHttpLogins
+    IPasswords? passwords,
+    ITokens? tokens,
+    IAuthorizer authorizer,
+    TimeSpan failureDelay,
+    TimeProvider time,
+    ILogger log) : IHttpLogins
 {
     private const string Basic = "Basic";
     private const string Bearer = "Bearer";
@@ -25,7 +34,9 @@ internal sealed class HttpLogins(
     /// <summary>How an audit names a login by a certificate.</summary>
     public const string ByCertificate = "SSL";
 
-    /// <summary>The authentication scheme of in-process clients. Their tokens are known only inside this process.</summary>
+    /// <summary>
+    /// The authentication scheme of in-process clients. Their tokens are known only inside this process.
+    /// </summary>
     private const string InProcessScheme = "Milena";
 
     private const int TokenBytes = 32;
@@ -38,7 +49,9 @@ internal sealed class HttpLogins(
     private long? _reportedAt;
     private int _failures;
 
-    /// <summary>Gives the user that a certificate stands for, or null. Null where clients may not log in by one.</summary>
+    /// <summary>
+    /// Gives the user that a certificate stands for, or null. Null where clients may not log in by one.
+    /// </summary>
     public Func<X509Certificate2, Principal?>? Certificates { get; init; }
 
     /// <summary>Records failed logins; null if nothing is audited.</summary>
@@ -50,7 +63,9 @@ internal sealed class HttpLogins(
     public IReadOnlyList<string> Challenges { get; } =
         [.. ListChallenges(acceptsPasswords: passwords is not null, acceptsTokens: tokens is not null)];
 
-    /// <summary>Issues a token with which an in-process client acts as a user or a service. It is valid until it is forgotten.</summary>
+    /// <summary>
+    /// Issues a token with which an in-process client acts as a user or a service. It is valid until it is forgotten.
+    /// </summary>
     /// <returns>The value of its header <c>Authorization</c>.</returns>
     public string Issue(Requester requester)
     {
@@ -60,9 +75,11 @@ internal sealed class HttpLogins(
     }
 
     /// <param name="authorization">As <see cref="Issue"/> has returned it.</param>
-    public void Forget(string authorization) => _inProcessTokens.TryRemove(authorization[(InProcessScheme.Length + 1)..], out _);
+    public void Forget(string authorization) =>
+        _inProcessTokens.TryRemove(authorization[(InProcessScheme.Length + 1)..], out _);
 
-    public async ValueTask<HttpCaller?> LogInAsync(string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation)
+    public async ValueTask<HttpCaller?> LogInAsync(
+        string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation)
     {
         var (scheme, value) = SplitAuthorization(authorization);
         if (scheme == InProcessScheme && _inProcessTokens.TryGetValue(value, out var requester))
@@ -117,7 +134,8 @@ internal sealed class HttpLogins(
     /// <summary>Audits and logs a failed login, from a request or from the TLS handshake.</summary>
     public void Reject(string host, string mechanism, string reason)
     {
-        Audit?.Add(new AuditEvent.FailedLogin(Audit.Now, $"{Protocol.AuditName}.Authentication", host, mechanism, reason));
+        Audit?.Add(
+            new AuditEvent.FailedLogin(Audit.Now, $"{Protocol.AuditName}.Authentication", host, mechanism, reason));
         LogFailure(host, reason);
     }
 
@@ -151,7 +169,8 @@ internal sealed class HttpLogins(
     {
         if (Certificates!(certificate) is not { } user)
         {
-            return (null, $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
+            return (null,
+                $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
         }
 
         return (user, null);
@@ -178,7 +197,8 @@ internal sealed class HttpLogins(
     {
         if (!TryParseBasicCredentials(value, out var user, out var password))
         {
-            return (null, "its Basic credentials cannot be read: they are a name, a colon and a password in UTF-8 and Base64");
+            return (null,
+                "its Basic credentials cannot be read: they are a name, a colon and a password in UTF-8 and Base64");
         }
 
         if (!await passwords.VerifyAsync(user, password, cancellation))
@@ -189,7 +209,8 @@ internal sealed class HttpLogins(
         return (Principal.User(user), null);
     }
 
-    private static async ValueTask<(Principal? Principal, string? Error)> AuthenticateBearerAsync(ITokens tokens, string value, CancellationToken cancellation)
+    private static async ValueTask<(Principal? Principal, string? Error)> AuthenticateBearerAsync(
+        ITokens tokens, string value, CancellationToken cancellation)
     {
         if (value.Length > LoginLimits.MessageBytes)
         {
@@ -200,7 +221,8 @@ internal sealed class HttpLogins(
         return (result.Principal, result.Wrong);
     }
 
-    private static bool TryParseBasicCredentials(string value, [NotNullWhen(true)] out string? user, [NotNullWhen(true)] out string? password)
+    private static bool TryParseBasicCredentials(
+        string value, [NotNullWhen(true)] out string? user, [NotNullWhen(true)] out string? password)
     {
         user = null;
         password = null;

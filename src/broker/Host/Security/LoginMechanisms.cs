@@ -22,7 +22,8 @@ namespace Milena.Host;
 internal sealed class LoginMechanisms(
     MetadataStore metadata, IAuthorizer authorizer, TimeProvider time, ILogger log, Func<string, bool>? isBroker = null)
 {
-    private readonly ScramUsers[] _users = [.. ScramHashes.All.Select(hash => new ScramUsers(hash, new ClusterCredentials(metadata, hash)))];
+    private readonly ScramUsers[] _users =
+        [.. ScramHashes.All.Select(hash => new ScramUsers(hash, new ClusterCredentials(metadata, hash)))];
     private readonly ServiceLogins _services = new(
         (user, origin) => HasClusterPermission(authorizer, isBroker, user, origin.Host, Operation.ClusterAction),
         // Acting for a user requires Alter, which already allows setting any user's password.
@@ -45,23 +46,29 @@ internal sealed class LoginMechanisms(
     /// <summary>How brokers log in to each other by PLAIN; null where they do so otherwise.</summary>
     public BrokerLogin? Brokers { get; init; }
 
-    /// <summary>Judges passwords where <see cref="Handler"/> asks for that; null for a node without a directory.</summary>
+    /// <summary>
+    /// Judges passwords where <see cref="Handler"/> asks for that; null for a node without a directory.
+    /// </summary>
     public IPasswords? Directory { get; init; }
 
-    /// <summary>The node's settings. The users that they give any listener are not looked up in <see cref="Directory"/>.</summary>
+    /// <summary>
+    /// The node's settings. The users that they give any listener are not looked up in <see cref="Directory"/>.
+    /// </summary>
     public required StaticSettings Settings { get; init; }
 
     /// <summary>Null for a node that takes no delegation tokens.</summary>
     public DelegationTokens? Delegated { get; init; }
 
-    /// <summary>False on a node without the broker role, which cannot read the credentials of the cluster's users.</summary>
+    /// <summary>
+    /// False on a node without the broker role, which cannot read the credentials of the cluster's users.
+    /// </summary>
     public bool HasClusterUsers { get; init; } = true;
 
     public static bool IsLdap(string? handler) => handler?.Split('.') is [.., "LdapAuthenticateCallbackHandler"];
 
     /// <param name="chosen">
-    /// The names in <c>sasl.enabled.mechanisms</c>; null if it is not set. SCRAM is then used: it needs no further settings, and Kafka's default,
-    /// GSSAPI, is not implemented.
+    /// The names in <c>sasl.enabled.mechanisms</c>; null if it is not set. SCRAM is then used: it needs no further
+    /// settings, and Kafka's default, GSSAPI, is not implemented.
     /// </param>
     /// <param name="findFor">A setting of the listener for one mechanism.</param>
     /// <exception cref="FormatException">A mechanism does not exist here, or lacks a setting.</exception>
@@ -84,7 +91,9 @@ internal sealed class LoginMechanisms(
         return offered;
     }
 
-    /// <summary>For clients that show their password with each request, as those of PLAIN do with each connection.</summary>
+    /// <summary>
+    /// For clients that show their password with each request, as those of PLAIN do with each connection.
+    /// </summary>
     /// <param name="find">A setting for PLAIN.</param>
     /// <exception cref="FormatException">No user could log in.</exception>
     public IPasswords PasswordsFor(Func<string, string?> find)
@@ -96,10 +105,13 @@ internal sealed class LoginMechanisms(
                     + "use LDAP, or take tokens (bearer).");
         }
 
-        return new CachedPasswords(CreatePasswords(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
+        return new CachedPasswords(
+            CreatePasswords(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
     }
 
-    /// <summary>The users of the cluster, if <see cref="PasswordsFor"/> takes these and no others; otherwise null.</summary>
+    /// <summary>
+    /// The users of the cluster, if <see cref="PasswordsFor"/> takes these and no others; otherwise null.
+    /// </summary>
     /// <param name="find">A setting for PLAIN.</param>
     public ScramUsers? ExclusiveUsers(ScramHash hash, Func<string, string?> find) =>
         HasOtherUsers(find) ? null : _users.Single(users => users.Hash == hash);
@@ -115,21 +127,27 @@ internal sealed class LoginMechanisms(
         return authorizer.IsAllowed(user, host, operation, Resource.Cluster);
     }
 
-    private static bool HasOtherUsers(Func<string, string?> find) => ParseJaasUsers(find(Jaas)).Any() || IsLdap(find(Handler));
+    private static bool HasOtherUsers(Func<string, string?> find) =>
+        ParseJaasUsers(find(Jaas)).Any() || IsLdap(find(Handler));
 
     private IMechanism CreateMechanism(Listener listener, string name, Func<string, string?> find) => name switch
     {
-        Plain => new PlainMechanism(CreatePasswords(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
+        Plain =>
+            new PlainMechanism(CreatePasswords(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
         Bearer => new OAuthBearerMechanism(TokensOf(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
-        _ when _users.FirstOrDefault(user => user.Hash.MechanismName() == name) is { } known => new ScramMechanism(known, _services, Delegated),
+        _ when _users.FirstOrDefault(user => user.Hash.MechanismName() == name) is { } known =>
+            new ScramMechanism(known, _services, Delegated),
         _ => throw new FormatException(
             $"sasl.enabled.mechanisms has {name}, which does not exist here: {string.Join(", ", SaslClient.Mechanisms)} do."),
     };
 
-    /// <summary>Users in the configuration, as Kafka has them for PLAIN; without any, those of the cluster. Others may be in a directory.</summary>
+    /// <summary>
+    /// Users in the configuration, as Kafka has them for PLAIN; without any, those of the cluster. Others may be in a
+    /// directory.
+    /// </summary>
     /// <param name="brokers">
-    /// The brokers' login, accepted besides the users of the cluster. These users can then use the same mechanism, and the cluster needs no user for
-    /// brokers.
+    /// The brokers' login, accepted besides the users of the cluster. These users can then use the same mechanism, and
+    /// the cluster needs no user for brokers.
     /// </param>
     private IPasswords CreatePasswords(Func<string, string?> find, BrokerLogin? brokers = null)
     {
@@ -178,9 +196,10 @@ internal sealed class LoginMechanisms(
     }
 
     /// <returns>Names and passwords.</returns>
-    private static IEnumerable<KeyValuePair<string, string>> ParseJaasUsers(string? jaas) => SaslOptions.OptionsOf(jaas ?? "")
-        .Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
-        .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));
+    private static IEnumerable<KeyValuePair<string, string>> ParseJaasUsers(string? jaas) =>
+        SaslOptions.OptionsOf(jaas ?? "")
+            .Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
+            .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));
 
     /// <param name="find">A setting for OAUTHBEARER.</param>
     public static TokenRules RulesOf(Func<string, string?> find) => new()
@@ -190,7 +209,8 @@ internal sealed class LoginMechanisms(
         SubjectClaim = find("sasl.oauthbearer.sub.claim.name")!,
         ScopeClaim = find("sasl.oauthbearer.scope.claim.name")!,
         GroupsClaim = find("confluent.oauth.groups.claim.name") is { Length: > 0 } claim ? claim : null,
-        ClockSkew = TimeSpan.FromSeconds(int.Parse(find("sasl.oauthbearer.clock.skew.seconds")!, CultureInfo.InvariantCulture)),
+        ClockSkew = TimeSpan.FromSeconds(
+            int.Parse(find("sasl.oauthbearer.clock.skew.seconds")!, CultureInfo.InvariantCulture)),
     };
 
     /// <param name="isLocal">Whether only clients on this machine reach what the tokens are for.</param>
@@ -211,15 +231,19 @@ internal sealed class LoginMechanisms(
             return new UnsecuredTokens(rules, time);
         }
 
-        if (!Uri.TryCreate(address, UriKind.Absolute, out var source) || source.Scheme is not ("http" or "https" or "file"))
+        if (!Uri.TryCreate(address, UriKind.Absolute, out var source)
+            || source.Scheme is not ("http" or "https" or "file"))
         {
             throw new FormatException(
                 $"'{address}' is no value for sasl.oauthbearer.jwks.endpoint.url: it takes an address that begins with https:// or file://.");
         }
 
-        TimeSpan ReadDuration(string name) => TimeSpan.FromMilliseconds(long.Parse(find(name)!, CultureInfo.InvariantCulture));
+        TimeSpan ReadDuration(string name) =>
+            TimeSpan.FromMilliseconds(long.Parse(find(name)!, CultureInfo.InvariantCulture));
         var keys = new JsonWebKeys(
-            cancellation => source.IsFile ? File.ReadAllTextAsync(source.LocalPath, cancellation) : Http.GetStringAsync(source, cancellation),
+            cancellation => source.IsFile
+                ? File.ReadAllTextAsync(source.LocalPath, cancellation)
+                : Http.GetStringAsync(source, cancellation),
             failure => NodeLog.NoTokenKeys(log, address, failure.Message),
             ReadDuration("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
             ReadDuration("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"),

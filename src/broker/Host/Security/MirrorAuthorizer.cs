@@ -19,7 +19,8 @@ public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, 
         IsNeededByMirrors(principal, operation, resource) || rules.IsAllowed(principal, host, operation, resource);
 
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
-        IsNeededByMirrors(principal, operation, new Resource(type, "")) || rules.IsAllowedOnAny(principal, host, operation, type);
+        IsNeededByMirrors(principal, operation, new Resource(type, ""))
+        || rules.IsAllowedOnAny(principal, host, operation, type);
 
     private bool IsNeededByMirrors(Principal principal, Operation operation, Resource resource)
     {
@@ -44,7 +45,8 @@ public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, 
 
     private static bool IsNeededOnCluster(IEnumerable<MirrorImage> mirrors, Operation operation) => operation switch
     {
-        Operation.Alter => mirrors.Any(mirror => mirror.Settings.CopiesAccess || mirror.Settings.ConnectUrl is not null),
+        Operation.Alter =>
+            mirrors.Any(mirror => mirror.Settings.CopiesAccess || mirror.Settings.ConnectUrl is not null),
         Operation.AlterConfigs => mirrors.Any(mirror => mirror.Settings.CopiesAccess),
         _ => false,
     };

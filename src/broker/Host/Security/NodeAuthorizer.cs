@@ -9,7 +9,9 @@ namespace Milena.Host;
 /// <summary>The authorizer that a node's settings ask for, by Kafka's names.</summary>
 internal static class NodeAuthorizer
 {
-    /// <summary>Kafka's authorizer classes for KRaft and ZooKeeper. They all decide like the built-in authorizer.</summary>
+    /// <summary>
+    /// Kafka's authorizer classes for KRaft and ZooKeeper. They all decide like the built-in authorizer.
+    /// </summary>
     private static readonly string[] KnownClassNames =
         [
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -17,10 +19,13 @@ internal static class NodeAuthorizer
             "kafka.security.auth.SimpleAclAuthorizer"
         ];
 
-    /// <exception cref="StartupException">The settings name another authorizer, or a super user without a type.</exception>
+    /// <exception cref="StartupException">
+    /// The settings name another authorizer, or a super user without a type.
+    /// </exception>
     /// <param name="auditTopic">Null where nothing is audited.</param>
     /// <param name="directory">Null where only tokens name groups.</param>
-    public static IAuthorizer Of(StaticSettings settings, MetadataStore metadata, string? auditTopic = null, IUserGroups? directory = null)
+    public static IAuthorizer Of(
+        StaticSettings settings, MetadataStore metadata, string? auditTopic = null, IUserGroups? directory = null)
     {
         var name = settings.GetString("authorizer.class.name").Trim();
         if (name.Length == 0)
@@ -30,13 +35,15 @@ internal static class NodeAuthorizer
 
         if (!KnownClassNames.Contains(name))
         {
-            throw new StartupException($"'{name}' is no value for authorizer.class.name: the one that is built in is {KnownClassNames[0]}.");
+            throw new StartupException(
+                $"'{name}' is no value for authorizer.class.name: the one that is built in is {KnownClassNames[0]}.");
         }
 
         var superUsers = AccessPolicy.SuperUsersIn(settings.GetString(AccessPolicy.SuperUsersSetting));
         if (superUsers.FirstOrDefault(user => !user.Contains(':')) is { } untypedUser)
         {
-            throw new StartupException($"'{untypedUser}' in super.users has no type: write User:{untypedUser}, with ; between several.");
+            throw new StartupException(
+                $"'{untypedUser}' in super.users has no type: write User:{untypedUser}, with ; between several.");
         }
 
         var allowsWithoutAcl = settings.GetBool(AccessPolicy.AllowWithoutRuleSetting);

@@ -16,7 +16,9 @@ using Milena.Wire;
 namespace Milena.Host;
 
 /// <summary>Logins and TLS of the node's HTTP services, and how these services ask each other.</summary>
-/// <remarks>Its settings are those of a Kafka listener with the name <c>HTTP</c>, where it has settings of its own.</remarks>
+/// <remarks>
+/// Its settings are those of a Kafka listener with the name <c>HTTP</c>, where it has settings of its own.
+/// </remarks>
 public sealed class NodeHttp
 {
     private const string Listener = "http";
@@ -30,7 +32,12 @@ public sealed class NodeHttp
     /// <param name="audit">Null where nothing is audited.</param>
     /// <exception cref="StartupException">A setting or a certificate cannot be used.</exception>
     internal NodeHttp(
-        NodeConfiguration configuration, LoginMechanisms mechanisms, IAuthorizer authorizer, AuditTrail? audit, TimeProvider time, ILogger log)
+        NodeConfiguration configuration,
+        LoginMechanisms mechanisms,
+        IAuthorizer authorizer,
+        AuditTrail? audit,
+        TimeProvider time,
+        ILogger log)
     {
         _authorizer = authorizer;
         _audit = audit;
@@ -40,9 +47,15 @@ public sealed class NodeHttp
         {
             if (configuration.Http.HasTls)
             {
-                var mapping = Find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
+                var mapping = Find("ssl.principal.mapping.rules") is { Length: > 0 } rules
+                    ? new PrincipalMapping(rules)
+                    : PrincipalMapping.Default;
                 _tls = new ServerTls(
-                    TlsOptions.From(name => Find(name)), clientCertificates, mapping, time, change => NodeLog.ListenerChanged(log, "HTTP", change));
+                    TlsOptions.From(name => Find(name)),
+                    clientCertificates,
+                    mapping,
+                    time,
+                    change => NodeLog.ListenerChanged(log, "HTTP", change));
             }
 
             if (configuration.Http.Authentication.Count > 0 || clientCertificates != ClientCertificates.None)
@@ -60,31 +73,40 @@ public sealed class NodeHttp
                     tokens = mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER"));
                 }
 
-                var delay = TimeSpan.FromMilliseconds(long.Parse(Find("connection.failed.authentication.delay.ms")!, CultureInfo.InvariantCulture));
-                HttpLogins CreateLogins(string protocol, string auditName) => new(passwords, tokens, authorizer, delay, time, log)
-                {
-                    Certificates = clientCertificates == ClientCertificates.None ? null : _tls!.PrincipalOf,
-                    Audit = audit,
-                    Protocol = (protocol, auditName),
-                };
+                var delay = TimeSpan.FromMilliseconds(
+                    long.Parse(Find("connection.failed.authentication.delay.ms")!, CultureInfo.InvariantCulture));
+                HttpLogins CreateLogins(string protocol, string auditName) =>
+                    new(passwords, tokens, authorizer, delay, time, log)
+                    {
+                        Certificates = clientCertificates == ClientCertificates.None ? null : _tls!.PrincipalOf,
+                        Audit = audit,
+                        Protocol = (protocol, auditName),
+                    };
 
                 TokenRules = LoginMechanisms.RulesOf(name => Find(name, "OAUTHBEARER"));
                 _logins = CreateLogins("HTTP", "http");
                 _loginsFor = (protocol, auditName) =>
                 {
                     var logins = CreateLogins(protocol, auditName);
-                    var scram = passwords is null ? null : mechanisms.ExclusiveUsers(ScramHash.Sha256, name => Find(name, "PLAIN"));
-                    return new ProtocolLogins(logins, authorizer, logins.RejectAsync, passwords is not null, tokens is not null, scram);
+                    var scram = passwords is null
+                        ? null
+                        : mechanisms.ExclusiveUsers(ScramHash.Sha256, name => Find(name, "PLAIN"));
+                    return new ProtocolLogins(
+                        logins, authorizer, logins.RejectAsync, passwords is not null, tokens is not null, scram);
                 };
             }
         }
         catch (FormatException e)
         {
-            throw new StartupException($"The HTTP services cannot be opened ({NodeKeys.HttpAuthentication}, {NodeKeys.HttpTls}): {e.Message}");
+            throw new StartupException(
+                $"The HTTP services cannot be opened ({NodeKeys.HttpAuthentication}, {NodeKeys.HttpTls}): {e.Message}");
         }
 
         var sessionMs = long.Parse(Find("connections.max.reauth.ms")!, CultureInfo.InvariantCulture);
-        var hasDefaults = _logins is null && _tls is null && audit is null && configuration.Http.AllowedHosts.Count == 0;
+        var hasDefaults = _logins is null
+            && _tls is null
+            && audit is null
+            && configuration.Http.AllowedHosts.Count == 0;
         if (hasDefaults)
         {
             return;
@@ -101,8 +123,8 @@ public sealed class NodeHttp
     }
 
     /// <summary>
-    /// Whether clients present a certificate. As with Kafka's listeners, clients that log in otherwise do so only if the setting is made for the HTTP
-    /// listener itself.
+    /// Whether clients present a certificate. As with Kafka's listeners, clients that log in otherwise do so only if
+    /// the setting is made for the HTTP listener itself.
     /// </summary>
     internal static ClientCertificates CertificatesOf(NodeConfiguration configuration)
     {
@@ -134,30 +156,37 @@ public sealed class NodeHttp
     public TokenRules? TokenRules { get; }
 
     /// <summary>Audits and logs a login that a service has rejected by itself.</summary>
-    public void ReportFailedLogin(string host, string mechanism, string reason) => _logins?.Reject(host, mechanism, reason);
+    public void ReportFailedLogin(string host, string mechanism, string reason) =>
+        _logins?.Reject(host, mechanism, reason);
 
     /// <summary>The same logins for another protocol; null where every client is let in.</summary>
     /// <param name="protocol">Its name in the log.</param>
     /// <param name="auditName">Its name in audit events.</param>
     public ProtocolLogins? LoginsFor(string protocol, string auditName) => _loginsFor?.Invoke(protocol, auditName);
 
-    /// <summary>Lets a client in this process ask the services of this node, and no others, for a user that has logged in.</summary>
+    /// <summary>
+    /// Lets a client in this process ask the services of this node, and no others, for a user that has logged in.
+    /// </summary>
     /// <returns>To be disposed when the client ends. Null where a client needs nothing special.</returns>
-    public HttpMessageHandler? HandlerFor(Requester user) => _logins is null && _tls is null ? null : new OwnHandler(_logins, user, _tls);
+    public HttpMessageHandler? HandlerFor(Requester user) =>
+        _logins is null && _tls is null ? null : new OwnHandler(_logins, user, _tls);
 
     /// <summary>Like the other overload, for a service of this node.</summary>
     public HttpMessageHandler? HandlerFor(string service) => HandlerFor(NodeContext.RequesterOf(service));
 
     /// <summary>What a user that has logged in may do with schemas, for requests that this node makes for it.</summary>
-    public HttpCaller CallerOf(Requester user) => new(user.Principal, user.Host, _authorizer) { Audit = _audit, Request = ("schema registry", null) };
+    public HttpCaller CallerOf(Requester user) =>
+        new(user.Principal, user.Host, _authorizer) { Audit = _audit, Request = ("schema registry", null) };
 
     /// <summary>
-    /// Creates the handler for requests to other nodes' HTTP services. Their certificates must be trusted by <c>ssl.truststore.location</c>.
+    /// Creates the handler for requests to other nodes' HTTP services. Their certificates must be trusted by
+    /// <c>ssl.truststore.location</c>.
     /// </summary>
     public HttpMessageHandler PeerHandler() => _tls is null ? CreatePeerHandler(tls: null) : new RenewedHandler(_tls);
 
     private static HttpMessageHandler CreatePeerHandler(SslClientAuthenticationOptions? tls) =>
-        HttpClientFactory.CreateHandler(new HttpHandlerOptions { ConnectionLifetime = Timeout.InfiniteTimeSpan, Tls = tls });
+        HttpClientFactory.CreateHandler(
+            new HttpHandlerOptions { ConnectionLifetime = Timeout.InfiniteTimeSpan, Tls = tls });
 
     /// <summary>The most specific value wins: the mechanism's, the listener's, the broker's, the default.</summary>
     private static string? FindListenerSetting(NodeConfiguration configuration, string name, string? mechanism)
@@ -183,16 +212,20 @@ public sealed class NodeHttp
         },
         takesOwn: true);
 
-    /// <summary>Presents this node's certificate chain, and switches to new connections when the certificate is renewed.</summary>
+    /// <summary>
+    /// Presents this node's certificate chain, and switches to new connections when the certificate is renewed.
+    /// </summary>
     private sealed class RenewedHandler(ServerTls tls) : HttpMessageHandler
     {
         private volatile Inner _inner = new(tls);
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             if (_inner.Identity != tls.Certificates.Identity)
             {
-                // Do not dispose the old handler: it may have running requests. Its connections close when they are idle.
+                // Do not dispose the old handler: it may have running requests. Its connections close when they are
+                // idle.
                 _inner = new Inner(tls);
             }
 
@@ -245,7 +278,8 @@ public sealed class NodeHttp
             });
         }
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             if (_authorization is not null)
             {
@@ -265,13 +299,17 @@ public sealed class NodeHttp
             base.Dispose(disposing);
         }
 
-        /// <summary>Accepts exactly this node's certificate, whatever names it has: the address belongs to this node.</summary>
+        /// <summary>
+        /// Accepts exactly this node's certificate, whatever names it has: the address belongs to this node.
+        /// </summary>
         private static SslClientAuthenticationOptions PinOwnCertificate(ServerTls tls) => new()
         {
             LocalCertificateSelectionCallback = (_, _, _, _, _) => tls.Certificates.Identity!.TargetCertificate,
             RemoteCertificateValidationCallback = (_, presented, _, _) =>
                 presented is not null
-                && presented.GetRawCertData().AsSpan().SequenceEqual(tls.Certificates.Identity!.TargetCertificate.RawDataMemory.Span),
+                && presented.GetRawCertData()
+                    .AsSpan()
+                    .SequenceEqual(tls.Certificates.Identity!.TargetCertificate.RawDataMemory.Span),
         };
     }
 }

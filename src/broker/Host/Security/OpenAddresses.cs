@@ -52,7 +52,9 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
         }
     }
 
-    /// <summary>Checks whether clients of the services would act with this node's permissions at other brokers.</summary>
+    /// <summary>
+    /// Checks whether clients of the services would act with this node's permissions at other brokers.
+    /// </summary>
     private void CheckForwardedPermissions(ClientCertificates certificates)
     {
         var hasLogins = configuration.Http.Authentication.Count > 0 || certificates != ClientCertificates.None;
@@ -85,7 +87,9 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
             "let brokers authenticate to each other by SCRAM, or switch these services off with --roles");
     }
 
-    /// <summary>A service can identify itself to other brokers only over a password login (ClientSecurity.As).</summary>
+    /// <summary>
+    /// A service can identify itself to other brokers only over a password login (ClientSecurity.As).
+    /// </summary>
     private bool CanForwardIdentity() =>
         BrokerSecurity.FindInterBrokerListener(configuration) is { HasSasl: true }
         && configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol") != "OAUTHBEARER";
@@ -132,7 +136,8 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
     {
         if (!configuration.AllowOpenListeners)
         {
-            throw new StartupException($"Without authentication, {exposure}, and {NodeKeys.AllowOpenListeners} is false. To close it, {remedy}.");
+            throw new StartupException(
+                $"Without authentication, {exposure}, and {NodeKeys.AllowOpenListeners} is false. To close it, {remedy}.");
         }
 
         NodeLog.OpenToEverybody(log, exposure, remedy);

@@ -10,8 +10,9 @@ namespace Milena.Host;
 /// they may also write its target.
 /// </summary>
 /// <remarks>
-/// The second rule is here and not in the produce handler, so that it also binds the users for whom a service such as SQL writes. Any principal
-/// with ClusterAction can log in as a service, so the scheduler has no rights while there is no schedule topic.
+/// The second rule is here and not in the produce handler, so that it also binds the users for whom a service such as
+/// SQL writes. Any principal with ClusterAction can log in as a service, so the scheduler has no rights while there is
+/// no schedule topic.
 /// </remarks>
 public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadata, string? auditTopic) : IAuthorizer
 {
@@ -63,8 +64,10 @@ public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadat
         return resource.Type switch
         {
             ResourceType.Topic when targets.ContainsKey(resource.Name) => isForProducing || operation == Operation.Read,
-            ResourceType.Topic => isForProducing && resource.Name != auditTopic && targets.Values.Contains(resource.Name),
-            ResourceType.TransactionalId => isForProducing && resource.Name.StartsWith(Schedules.TransactionalIdPrefix, StringComparison.Ordinal),
+            ResourceType.Topic =>
+                isForProducing && resource.Name != auditTopic && targets.Values.Contains(resource.Name),
+            ResourceType.TransactionalId =>
+                isForProducing && resource.Name.StartsWith(Schedules.TransactionalIdPrefix, StringComparison.Ordinal),
             _ => false,
         };
     }

@@ -3,7 +3,8 @@ using Akka.Actor;
 namespace Milena.Host.Services;
 
 /// <summary>
-/// The node's actor system, which has run since the bootstrap. Restarts the node when other nodes have downed it, and ends the system with the node.
+/// The node's actor system, which has run since the bootstrap. Restarts the node when other nodes have downed it, and
+/// ends the system with the node.
 /// </summary>
 internal sealed class ActorSystemService(ActorSystem system, NodeTerminator terminator) : INodeService
 {
@@ -26,7 +27,8 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
 
     public async Task StopAsync()
     {
-        // The system is already shutting down, so this node was downed. That also explains a service that failed to start: no actor starts then.
+        // The system is already shutting down, so this node was downed. That also explains a service that failed to
+        // start: no actor starts then.
         if (CoordinatedShutdown.Get(system).ShutdownReason is not null)
         {
             RestartDownedNode();
@@ -35,7 +37,8 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
         _isStopping = true;
         if (terminator.Ended is { IsCompletedSuccessfully: true, Result.StartAgain: true })
         {
-            // Skip the phases that leave the cluster: it has continued without this node, so each phase would wait for its timeout.
+            // Skip the phases that leave the cluster: it has continued without this node, so each phase would wait for
+            // its timeout.
             await CoordinatedShutdown.Get(system)
                 .Run(CoordinatedShutdown.ClusterDowningReason.Instance, CoordinatedShutdown.PhaseBeforeActorSystemTerminate);
         }
@@ -51,7 +54,10 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
         await system.WhenTerminated;
     }
 
-    /// <summary>Akka ends the actor system when a node learns that it was downed, for example after losing its connection to the others.</summary>
+    /// <summary>
+    /// Akka ends the actor system when a node learns that it was downed, for example after losing its connection to the
+    /// others.
+    /// </summary>
     private async Task WatchTerminationAsync()
     {
         await system.WhenTerminated;

@@ -7,10 +7,13 @@ using Milena.Security.Auditing;
 namespace Milena.Host.Services;
 
 /// <summary>Writes audit events to a topic, and creates the topic with the first event.</summary>
-/// <remarks>Failed writes are retried until they succeed. Meanwhile the trail fills up, and drops the events that do not fit.</remarks>
+/// <remarks>
+/// Failed writes are retried until they succeed. Meanwhile the trail fills up, and drops the events that do not fit.
+/// </remarks>
 /// <param name="connect">Makes a client of this node.</param>
 /// <param name="hangUp">Ends the connections of clients, whose last events are to be written too.</param>
-internal sealed class AuditService(AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> hangUp, TimeProvider time, ILogger log)
+internal sealed class AuditService(
+    AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> hangUp, TimeProvider time, ILogger log)
     : INodeService
 {
     private const int MaxConcurrency = 500;
@@ -42,7 +45,10 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     /// <summary>Why the last attempt failed; null where it did not.</summary>
     private string? _failure;
 
-    /// <summary>A serialized event. Every attempt sends the same id, because an attempt whose response was lost may have written it.</summary>
+    /// <summary>
+    /// A serialized event. Every attempt sends the same id, because an attempt whose response was lost may have written
+    /// it.
+    /// </summary>
     /// <param name="Dropped">The number of lost events that this event reports.</param>
     private readonly record struct Unwritten(byte[] Value, long Dropped);
 
@@ -82,8 +88,10 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     private async Task RunWriteLoopAsync()
     {
         await using var client = connect();
-        // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a deleted topic again.
-        var producer = client.CreateProducer(new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
+        // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a
+        // deleted topic again.
+        var producer = client.CreateProducer(
+            new ProducerOptions { Idempotent = false, MaxInFlight = 1, DeliveryTimeout = TimeSpan.FromSeconds(30) });
         var topicExists = false;
         var backoff = MinBackoff;
         try
@@ -100,7 +108,8 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
 
                     await WritePendingEventsAsync(producer);
                     backoff = MinBackoff;
-                    ReportDropped(_failure ?? "They come faster than they can be written.", isUrgent: _failure is not null);
+                    ReportDropped(
+                        _failure ?? "They come faster than they can be written.", isUrgent: _failure is not null);
                     _failure = null;
                 }
                 catch (ClientException e)
@@ -121,7 +130,10 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         finally
         {
             // Limit the wait: the producer would wait for a leader that may have stopped before this node.
-            await producer.DisposeAsync().AsTask().WaitAsync(_killed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await producer.DisposeAsync()
+                .AsTask()
+                .WaitAsync(_killed.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -137,7 +149,9 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         ReportDropped(_failure, isUrgent: false);
     }
 
-    /// <exception cref="ClientException">Some events were not written. Those that may be written later are kept, in their order.</exception>
+    /// <exception cref="ClientException">
+    /// Some events were not written. Those that may be written later are kept, in their order.
+    /// </exception>
     private async Task WritePendingEventsAsync(Producer producer)
     {
         while (_unwritten.Count < MaxConcurrency && trail.Waiting.TryRead(out var auditEvent))
@@ -160,17 +174,22 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
             trail.Drop(rejected.Count);
             // The next event reports the refused events, and the losses that those were meant to report.
             _droppedInEvents -= rejected.Sum(unwritten => unwritten.Dropped);
-            _unwritten = [.. _unwritten.Where((_, index) => !sent[index].IsCompletedSuccessfully && !IsRejected(sent[index]))];
+            _unwritten =
+            [
+                .. _unwritten.Where((_, index) => !sent[index].IsCompletedSuccessfully && !IsRejected(sent[index])),
+            ];
         }
     }
 
     /// <summary>
-    /// Whether the event itself is refused, so that retries are useless. Other errors, such as a lost leader or a missing right, may be temporary.
+    /// Whether the event itself is refused, so that retries are useless. Other errors, such as a lost leader or a
+    /// missing right, may be temporary.
     /// </summary>
     private static bool IsRejected(Task sent) =>
         sent.Exception?.InnerException is ClientException
         {
-            Code: ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp
+            Code: ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord
+                or ErrorCode.InvalidTimestamp
         };
 
     private async Task EnsureTopicExistsAsync(MilenaClient client)
@@ -189,7 +208,8 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
                 ["cleanup.policy"] = "delete",
                 ["retention.ms"] = $"{(long)Retention.TotalMilliseconds}"
             };
-            await client.Admin.CreateTopicAsync(trail.Topic, 1, Math.Min(MaxReplicas, cluster.Brokers.Count), settings, _killed.Token);
+            await client.Admin.CreateTopicAsync(
+                trail.Topic, 1, Math.Min(MaxReplicas, cluster.Brokers.Count), settings, _killed.Token);
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAlreadyExists)
         {
@@ -211,10 +231,12 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     }
 
     /// <summary>Whether a log line is due. Each kind of line is written at most once a minute.</summary>
-    private bool IsLogLineDue(long? reportedAt) => reportedAt is not { } reported || time.GetElapsedTime(reported) >= MaxBackoff;
+    private bool IsLogLineDue(long? reportedAt) =>
+        reportedAt is not { } reported || time.GetElapsedTime(reported) >= MaxBackoff;
 
     /// <param name="isUrgent">
-    /// True to log at once, because this is the last chance to give the reason: the problem is over, or the node is ending.
+    /// True to log at once, because this is the last chance to give the reason: the problem is over, or the node is
+    /// ending.
     /// </param>
     private void ReportDropped(string reason, bool isUrgent)
     {

@@ -5,12 +5,16 @@ using Milena.Storage;
 
 namespace Milena.Host.Services;
 
-/// <summary>Restarts the node within its process when a log directory that was too full to open has space again.</summary>
+/// <summary>
+/// Restarts the node within its process when a log directory that was too full to open has space again.
+/// </summary>
 /// <remarks>A broker names its directories when it registers, so it cannot add one while it runs.</remarks>
 internal sealed partial class FullDirectoriesService(
     LogDirectories directories, BrokerLifecycle lifecycle, NodeTerminator terminator, ILogger log) : INodeService
 {
-    /// <summary>The space must have grown, because a quota or a lack of inodes fills a disk that shows free bytes.</summary>
+    /// <summary>
+    /// The space must have grown, because a quota or a lack of inodes fills a disk that shows free bytes.
+    /// </summary>
     private const long MinFreedBytes = 16 << 20;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
@@ -18,8 +22,11 @@ internal sealed partial class FullDirectoriesService(
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _watches = [];
 
-    /// <summary>Measured before the logs load, because an operator may free space while the node still starts.</summary>
-    private readonly Dictionary<string, long?> _firstFreeBytes = directories.Paths.ToDictionary(path => path, TryMeasureFreeBytes);
+    /// <summary>
+    /// Measured before the logs load, because an operator may free space while the node still starts.
+    /// </summary>
+    private readonly Dictionary<string, long?> _firstFreeBytes = directories.Paths.ToDictionary(
+        path => path, TryMeasureFreeBytes);
 
     public string Name => "full-directories";
 
@@ -27,7 +34,8 @@ internal sealed partial class FullDirectoriesService(
 
     public Task StartAsync(CancellationToken stopping)
     {
-        var fullDirectories = directories.Failures.Where(failure => Shortages.Classify(failure.Value) == Shortage.Space);
+        var fullDirectories = directories.Failures.Where(
+            failure => Shortages.Classify(failure.Value) == Shortage.Space);
         foreach (var (path, _) in fullDirectories)
         {
             var loop = SupervisedLoop.Restarts((error, _) => SpaceUnknown(log, path, error.Message));
@@ -82,6 +90,7 @@ internal sealed partial class FullDirectoriesService(
         return PhysicalDisk.Instance.Space(path).UsableBytes;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The free space of the log directory '{Path}' cannot be read: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The free space of the log directory '{Path}' cannot be read: {Reason}")]
     private static partial void SpaceUnknown(ILogger log, string path, string reason);
 }

@@ -24,7 +24,10 @@ internal sealed class GatewayService(ActorSystem system, KafkaPortsService ports
         return Task.CompletedTask;
     }
 
-    /// <summary>Stops the gateway. It serves clients until this call, also while other brokers take over this broker's partitions.</summary>
+    /// <summary>
+    /// Stops the gateway. It serves clients until this call, also while other brokers take over this broker's
+    /// partitions.
+    /// </summary>
     public async Task StopAsync()
     {
         if (!_gateway.IsNobody() && !system.WhenTerminated.IsCompleted)

@@ -11,9 +11,16 @@ using Milena.Settings;
 
 namespace Milena.Host.Services;
 
-/// <summary>The coordinators of consumer groups, one for each partition of the offsets topic that this broker leads.</summary>
+/// <summary>
+/// The coordinators of consumer groups, one for each partition of the offsets topic that this broker leads.
+/// </summary>
 internal sealed class GroupCoordinatorsService(
-    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators, ShareStates shares)
+    ActorSystem system,
+    StaticSettings settings,
+    ReplicaHost replicas,
+    MetadataStore metadata,
+    CoordinatorDirectory coordinators,
+    ShareStates shares)
     : INodeService
 {
     public const string ServiceName = "group-coordinators";
@@ -26,7 +33,8 @@ internal sealed class GroupCoordinatorsService(
     /// <summary>The actors end with their system.</summary>
     public Task StartAsync(CancellationToken stopping)
     {
-        var manager = system.ActorOf(CoordinatorManager.Props(CreateCoordinatorKind(), replicas.Directory, coordinators), "group-coordinators");
+        var manager = system.ActorOf(
+            CoordinatorManager.Props(CreateCoordinatorKind(), replicas.Directory, coordinators), "group-coordinators");
         metadata.Observe(change => PurgeOffsetsOfDeletedTopics(manager, change.DeletedTopics));
         return Task.CompletedTask;
     }

@@ -42,7 +42,8 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
 
         try
         {
-            // Windows and macOS let one address be bound while a database listens on all addresses, whose clients would then come here.
+            // Windows and macOS let one address be bound while a database listens on all addresses, whose clients would
+            // then come here.
             if (!port.IsHttp && !OperatingSystem.IsLinux() && IsTakenOnAllAddresses(listen.Address.Port))
             {
                 throw new SocketException((int)SocketError.AddressAlreadyInUse);
@@ -67,7 +68,8 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
         return listeners.Any(listener => listener.Port == portNumber && IsWildcard(listener.Address));
     }
 
-    private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+    private static bool IsWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     private StartupException CreateBindError(Exception cause) =>
         new($"Cannot listen on {listen!.Address} for the {port.Noun}: {cause.Message.TrimEnd('.')}. "

@@ -2,8 +2,8 @@ namespace Milena.Host.Services;
 
 /// <summary>One part of a node, such as its metadata or its listeners.</summary>
 /// <remarks>
-/// A node starts its services one after the other, drains all of them before it stops the first, and stops them in reverse
-/// (<see cref="ServiceList"/>).
+/// A node starts its services one after the other, drains all of them before it stops the first, and stops them in
+/// reverse (<see cref="ServiceList"/>).
 /// </remarks>
 public interface INodeService
 {
@@ -35,8 +35,8 @@ public interface INodeService
     Task StopAsync() => Task.CompletedTask;
 
     /// <summary>
-    /// Ends what <see cref="StartAsync"/> has started as a kill of the process would: nothing is written any more, and nothing is sent to other
-    /// nodes.
+    /// Ends what <see cref="StartAsync"/> has started as a kill of the process would: nothing is written any more, and
+    /// nothing is sent to other nodes.
     /// </summary>
     Task KillAsync() => StopAsync();
 }

@@ -3,7 +3,8 @@ using Milena.Broker;
 namespace Milena.Host.Services;
 
 /// <summary>Accepts Kafka clients once this broker serves its partitions.</summary>
-internal sealed class KafkaListenersService(KafkaPortsService ports, BrokerContext broker, BrokerLifecycle lifecycle, NodeTerminator terminator)
+internal sealed class KafkaListenersService(
+    KafkaPortsService ports, BrokerContext broker, BrokerLifecycle lifecycle, NodeTerminator terminator)
     : INodeService
 {
     public const string ServiceName = "kafka-listeners";

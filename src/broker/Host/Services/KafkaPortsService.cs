@@ -15,8 +15,8 @@ using Milena.Security.Authentication;
 namespace Milena.Host.Services;
 
 /// <summary>
-/// Binds the ports for Kafka clients. Their numbers are part of the broker's registration; clients are accepted later, by
-/// <see cref="KafkaListenersService"/>.
+/// Binds the ports for Kafka clients. Their numbers are part of the broker's registration; clients are accepted later,
+/// by <see cref="KafkaListenersService"/>.
 /// </summary>
 internal sealed class KafkaPortsService(
     NodeConfiguration configuration,
@@ -37,7 +37,10 @@ internal sealed class KafkaPortsService(
 
     public string Name => ServiceName;
 
-    /// <summary>The request handlers need the metadata quorum. A taken port fails the start before other nodes learn of this node.</summary>
+    /// <summary>
+    /// The request handlers need the metadata quorum. A taken port fails the start before other nodes learn of this
+    /// node.
+    /// </summary>
     public IReadOnlyList<string> After => [MetadataService.ServiceName];
 
     /// <summary>Null until the node has its handlers.</summary>
@@ -48,15 +51,18 @@ internal sealed class KafkaPortsService(
 
     public async Task StartAsync(CancellationToken stopping)
     {
-        var handlers = BrokerHandlers.All(broker, coordinators, metadata.Quorum, configuration, authorizer, requests, schemas, audit);
+        var handlers = BrokerHandlers.All(
+            broker, coordinators, metadata.Quorum, configuration, authorizer, requests, schemas, audit);
         Times = handlers.Times;
         var logins = CreateLoginMechanisms();
         IRequestDispatcher dispatcher = configuration.Telemetry.Traces ? new TracedRequests(handlers) : handlers;
         _listeners = await ClientListeners.BindAsync(
-            configuration, dispatcher, broker.Configs, broker.Metadata, broker.Quotas, logins, audit, time, broker.Logs);
+            configuration, dispatcher, broker.Configs, broker.Metadata, broker.Quotas, logins, audit, time,
+            broker.Logs);
         if (configuration.Join.Count > 0)
         {
-            await AdvertisedAddress.CheckAsync(_listeners.Bound, ReplicationSettings.From(broker.Configs).ListenerName, logger, time);
+            await AdvertisedAddress.CheckAsync(
+                _listeners.Bound, ReplicationSettings.From(broker.Configs).ListenerName, logger, time);
         }
     }
 

@@ -2,9 +2,12 @@ using Milena.Replication;
 
 namespace Milena.Host.Services;
 
-/// <summary>The node's directories: acts on a disk that fails while the node runs, and closes all logs when it stops.</summary>
+/// <summary>
+/// The node's directories: acts on a disk that fails while the node runs, and closes all logs when it stops.
+/// </summary>
 /// <remarks>It is the first service, and so the last to stop: every other one may write to a log.</remarks>
-internal sealed class LogDirectoriesService(DataDirectories directories, ReplicaHost replicas, BrokerLifecycle lifecycle, NodeTerminator terminator)
+internal sealed class LogDirectoriesService(
+    DataDirectories directories, ReplicaHost replicas, BrokerLifecycle lifecycle, NodeTerminator terminator)
     : INodeService
 {
     public const string ServiceName = "log-directories";
@@ -15,7 +18,10 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
 
     public IReadOnlyList<string> After => [];
 
-    /// <summary>No limit: logs that are not closed completely must be checked at the next start, which takes longer than waiting here.</summary>
+    /// <summary>
+    /// No limit: logs that are not closed completely must be checked at the next start, which takes longer than waiting
+    /// here.
+    /// </summary>
     public TimeSpan StopTimeout => Timeout.InfiniteTimeSpan;
 
     public Task StartAsync(CancellationToken stopping)
@@ -24,7 +30,9 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
         return Task.CompletedTask;
     }
 
-    /// <summary>The logs of all partitions are open. Only then may the directories be marked as cleanly closed.</summary>
+    /// <summary>
+    /// The logs of all partitions are open. Only then may the directories be marked as cleanly closed.
+    /// </summary>
     public void MarkLogsLoaded() => _areLogsLoaded = true;
 
     public Task StopAsync()
@@ -54,7 +62,8 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
     {
         if (path == directories.Metadata.FullPath)
         {
-            terminator.Fail($"The disk under {path}, which holds the metadata log, failed: {FormatRepairAdvice(error)}", error);
+            terminator.Fail(
+                $"The disk under {path}, which holds the metadata log, failed: {FormatRepairAdvice(error)}", error);
         }
         else if (directories.Logs.AllOffline)
         {
@@ -66,11 +75,15 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
         }
     }
 
-    /// <summary>The node has nothing left to serve. Other brokers take over its partitions first, if the controller can be notified.</summary>
+    /// <summary>
+    /// The node has nothing left to serve. Other brokers take over its partitions first, if the controller can be
+    /// notified.
+    /// </summary>
     private async Task HandOverAndTerminateAsync(string path, Exception error)
     {
         await lifecycle.LeaveAsync(lifecycle.HandOverTimeout);
-        terminator.Fail($"The disk under {path}, the last log directory that worked, failed: {FormatRepairAdvice(error)}", error);
+        terminator.Fail(
+            $"The disk under {path}, the last log directory that worked, failed: {FormatRepairAdvice(error)}", error);
     }
 
     private static string FormatRepairAdvice(Exception error) =>

@@ -7,7 +7,11 @@ namespace Milena.Host.Services;
 
 /// <summary>The actors that keep this node in its cluster, and that find the controller.</summary>
 internal sealed class MembershipService(
-    NodeBootstrap node, MetadataService metadata, ControllerContact contact, TimeProvider time, NodeTerminator terminator)
+    NodeBootstrap node,
+    MetadataService metadata,
+    ControllerContact contact,
+    TimeProvider time,
+    NodeTerminator terminator)
     : INodeService
 {
     public const string ServiceName = "membership";
@@ -38,7 +42,11 @@ internal sealed class MembershipService(
             terminator.Reject);
         _membership = node.System.ActorOf(MembershipActor.Props(dependencies), "membership");
         var quorumGrowthProps = QuorumGrowthActor.Props(
-            metadata.Quorum, metadata.Store, node.Identity.ClusterId, metadata.Vote, node.Configuration.Timeouts.QuorumRequest);
+            metadata.Quorum,
+            metadata.Store,
+            node.Identity.ClusterId,
+            metadata.Vote,
+            node.Configuration.Timeouts.QuorumRequest);
         node.System.ActorOf(quorumGrowthProps, "quorum-growth");
         return Task.CompletedTask;
     }

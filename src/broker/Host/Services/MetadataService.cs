@@ -16,9 +16,12 @@ using Milena.Storage;
 namespace Milena.Host.Services;
 
 /// <summary>
-/// This node's part in the cluster's metadata: a replica of its log, the image, snapshots, and the controller while this node leads the quorum.
+/// This node's part in the cluster's metadata: a replica of its log, the image, snapshots, and the controller while
+/// this node leads the quorum.
 /// </summary>
-/// <remarks>The log is opened before any service starts; the node joins the quorum later, with <see cref="QuorumService"/>.</remarks>
+/// <remarks>
+/// The log is opened before any service starts; the node joins the quorum later, with <see cref="QuorumService"/>.
+/// </remarks>
 internal sealed class MetadataService : INodeService, IMetadataLogListener
 {
     public const string ServiceName = "metadata";
@@ -35,16 +38,23 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     private readonly NodeTerminator _terminator;
     private Action _becameLeader = () => { };
 
-    private MetadataService(NodeBootstrap node, ReplicatedMetadataLog log, LogEnvironment environment, ILogger logger, NodeTerminator terminator)
+    private MetadataService(
+        NodeBootstrap node,
+        ReplicatedMetadataLog log,
+        LogEnvironment environment,
+        ILogger logger,
+        NodeTerminator terminator)
     {
         _node = node;
         _log = log;
         _logger = logger;
         _terminator = terminator;
         Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
-        Vote = new VoterEligibility(PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
+        Vote = new VoterEligibility(
+            PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
         IdleSettings.Watch(Store, node.Configuration.NodeId, logger);
-        _snapshots = new SnapshotGenerator(log, () => Store.Current, MetadataLogSettings.From(node.Configuration.Kafka), environment.Clock, logger);
+        _snapshots = new SnapshotGenerator(
+            log, () => Store.Current, MetadataLogSettings.From(node.Configuration.Kafka), environment.Clock, logger);
     }
 
     public string Name => ServiceName;
@@ -64,10 +74,14 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     public VoterEligibility Vote { get; }
 
-    /// <summary>Binds the quorum's port. A configured one must be free; where the default one is taken, a sole node takes any other.</summary>
+    /// <summary>
+    /// Binds the quorum's port. A configured one must be free; where the default one is taken, a sole node takes any
+    /// other.
+    /// </summary>
     /// <param name="tls">Null for connections in clear text.</param>
     /// <exception cref="StartupException">The port is taken.</exception>
-    public static TcpQuorumTransport Bind(NodeConfiguration configuration, ClusterTls? tls, TimeProvider time, ILogger logger)
+    public static TcpQuorumTransport Bind(
+        NodeConfiguration configuration, ClusterTls? tls, TimeProvider time, ILogger logger)
     {
         var isDefaultAddress = configuration.ClusterListen is ("127.0.0.1", 4053);
         var clusterAddress = configuration.ClusterListen with { IsDefaultHost = isDefaultAddress };
@@ -96,19 +110,25 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     /// <param name="terminator">Notified when the metadata replica fails.</param>
     /// <exception cref="StartupException">The log cannot be read.</exception>
-    public static MetadataService Open(NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeTerminator terminator)
+    public static MetadataService Open(
+        NodeBootstrap node, NodeLinks links, TimeProvider time, ILogger logger, NodeTerminator terminator)
     {
         // The quorum's deadlines use the clock between nodes, also when a test moves the clock of records.
-        var environment = node.Directories.Environment with { Clock = time, Disk = PhysicalDisk.WithOwnDescriptors(OpenSegments) };
+        var environment =
+            node.Directories.Environment with { Clock = time, Disk = PhysicalDisk.WithOwnDescriptors(OpenSegments) };
         var configuration = node.Configuration;
         var identity = node.Identity;
         var directories = node.Directories;
         try
         {
-            // The clean-shutdown marker covers the partitions' logs, and stays until those are written. The metadata log is written as soon as the
-            // node joins the quorum, so it is always checked. It is read completely anyway.
+            // The clean-shutdown marker covers the partitions' logs, and stays until those are written. The metadata
+            // log is written as soon as the node joins the quorum, so it is always checked. It is read completely
+            // anyway.
             var log = QuorumLog.Open(
-                directories.Metadata.FullPath, wasCleanShutdown: false, environment, MetadataLogSettings.From(configuration.Kafka));
+                directories.Metadata.FullPath,
+                wasCleanShutdown: false,
+                environment,
+                MetadataLogSettings.From(configuration.Kafka));
             try
             {
                 log.CheckRecords();
@@ -119,8 +139,10 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
                 throw;
             }
 
-            var self = new QuorumIdentity(identity.ClusterId, new ReplicaKey(configuration.NodeId, identity.DirectoryId), [node.Self.Quorum]);
-            var quorum = new QuorumConfiguration(self, identity.FirstVoters, identity.Bootstrap, QuorumSettings.From(configuration.Timeouts));
+            var self = new QuorumIdentity(
+                identity.ClusterId, new ReplicaKey(configuration.NodeId, identity.DirectoryId), [node.Self.Quorum]);
+            var quorum = new QuorumConfiguration(
+                self, identity.FirstVoters, identity.Bootstrap, QuorumSettings.From(configuration.Timeouts));
             var transport = links.Quorum(node.Transport);
             var replicatedLog = ReplicatedMetadataLog.Open(quorum, log, transport, environment, new Random());
             return new MetadataService(node, replicatedLog, environment, logger, terminator);
@@ -131,7 +153,10 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         }
     }
 
-    /// <summary>From now on the node can tell others which quorum leader it knows and whether it would vote, and get ids for them.</summary>
+    /// <summary>
+    /// From now on the node can tell others which quorum leader it knows and whether it would vote, and get ids for
+    /// them.
+    /// </summary>
     public Task StartAsync(CancellationToken stopping)
     {
         _node.Self.Knows(() => Status, () => Vote.CanBecomeVoter(Status), Controller);
@@ -212,7 +237,10 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         await _log.DisposeAsync();
     }
 
-    /// <summary>The image in memory is intact. As a snapshot it replaces the damaged records, also where no other voter has them.</summary>
+    /// <summary>
+    /// The image in memory is intact. As a snapshot it replaces the damaged records, also where no other voter has
+    /// them.
+    /// </summary>
     private void SaveImageAsSnapshot()
     {
         try

@@ -4,7 +4,10 @@ using Milena.Http;
 
 namespace Milena.Host.Services;
 
-/// <summary>Collects the metrics of the broker, the modules and the process. They are served on the health port, which outlives the node.</summary>
+/// <summary>
+/// Collects the metrics of the broker, the modules and the process. They are served on the health port, which outlives
+/// the node.
+/// </summary>
 internal sealed class MetricsService : INodeService
 {
     private readonly MeterMetrics _meters;

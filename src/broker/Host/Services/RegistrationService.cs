@@ -7,9 +7,15 @@ using Milena.Security.Authentication;
 
 namespace Milena.Host.Services;
 
-/// <summary>This node as a broker of its cluster: registers it, and has other brokers lead its partitions before the node stops.</summary>
+/// <summary>
+/// This node as a broker of its cluster: registers it, and has other brokers lead its partitions before the node stops.
+/// </summary>
 internal sealed class RegistrationService(
-    NodeBootstrap node, KafkaPortsService ports, MetadataStore metadata, BrokerLifecycle lifecycle, NodeTerminator terminator) : INodeService
+    NodeBootstrap node,
+    KafkaPortsService ports,
+    MetadataStore metadata,
+    BrokerLifecycle lifecycle,
+    NodeTerminator terminator) : INodeService
 {
     public const string ServiceName = "registration";
 
@@ -19,7 +25,8 @@ internal sealed class RegistrationService(
     public string Name => ServiceName;
 
     /// <summary>The registration names the ports, and goes to the controller.</summary>
-    public IReadOnlyList<string> After => [KafkaPortsService.ServiceName, QuorumService.ServiceName, ReplicationService.ServiceName];
+    public IReadOnlyList<string> After =>
+        [KafkaPortsService.ServiceName, QuorumService.ServiceName, ReplicationService.ServiceName];
 
     public string? Problem => metadata.Current.Brokers.GetValueOrDefault(node.Configuration.NodeId) switch
     {

@@ -26,7 +26,8 @@ internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, 
     public async Task StartAsync(CancellationToken stopping)
     {
         var region = await ReplicaSharding.StartAsync(node.System, replicas, FindBrokerAddress);
-        var manager = node.System.ActorOf(ReplicaManager.Props(replicas, region, node.Configuration.Kafka), "replica-manager");
+        var manager = node.System.ActorOf(
+            ReplicaManager.Props(replicas, region, node.Configuration.Kafka), "replica-manager");
         metadata.ObserveAll(change => manager.Tell(new ReplicaManager.Changed(change), ActorRefs.NoSender));
     }
 

@@ -3,9 +3,12 @@ using Milena.Host.Configuration;
 
 namespace Milena.Host.Services;
 
-/// <summary>The services of a node, ordered by what each needs: starts them in that order, and drains and stops them in reverse.</summary>
+/// <summary>
+/// The services of a node, ordered by what each needs: starts them in that order, and drains and stops them in reverse.
+/// </summary>
 /// <remarks>
-/// Services that do not need each other keep the order in which they are given. Used by one caller at a time, but for <see cref="Problems"/>.
+/// Services that do not need each other keep the order in which they are given. Used by one caller at a time, but for
+/// <see cref="Problems"/>.
 /// </remarks>
 public sealed partial class ServiceList
 {
@@ -27,12 +30,24 @@ public sealed partial class ServiceList
     /// <summary>In the order of their start.</summary>
     public IEnumerable<string> Names => _services.Select(service => service.Name);
 
-    /// <summary>What is wrong with each service that has a problem, from the last one to the first: what clients notice comes first.</summary>
-    public IEnumerable<string> Problems => _services.AsEnumerable().Reverse().Select(service => service.Problem).OfType<string>();
+    /// <summary>
+    /// What is wrong with each service that has a problem, from the last one to the first: what clients notice comes
+    /// first.
+    /// </summary>
+    public IEnumerable<string> Problems =>
+        _services.AsEnumerable().Reverse().Select(service => service.Problem).OfType<string>();
 
-    /// <summary>Starts all services. When one fails, it is stopped with those that started before it, and its exception is thrown.</summary>
-    /// <remarks>There is no bound on the time that this takes: a node may have to wait for others, and an operator ends that wait.</remarks>
-    /// <exception cref="StartupException">A service cannot start, for a reason that the operator can change.</exception>
+    /// <summary>
+    /// Starts all services. When one fails, it is stopped with those that started before it, and its exception is
+    /// thrown.
+    /// </summary>
+    /// <remarks>
+    /// There is no bound on the time that this takes: a node may have to wait for others, and an operator ends that
+    /// wait.
+    /// </remarks>
+    /// <exception cref="StartupException">
+    /// A service cannot start, for a reason that the operator can change.
+    /// </exception>
     /// <exception cref="OperationCanceledException">The start was ended by <paramref name="stopping"/>.</exception>
     /// <exception cref="ServiceFailedException">A service failed in any other way.</exception>
     public async Task StartAsync(CancellationToken stopping)
@@ -62,8 +77,13 @@ public sealed partial class ServiceList
         }
     }
 
-    /// <summary>Drains all started services, and then stops them. A service that fails or takes too long does not block the others.</summary>
-    /// <exception cref="AggregateException">A <see cref="ServiceFailedException"/> for each service that failed.</exception>
+    /// <summary>
+    /// Drains all started services, and then stops them. A service that fails or takes too long does not block the
+    /// others.
+    /// </summary>
+    /// <exception cref="AggregateException">
+    /// A <see cref="ServiceFailedException"/> for each service that failed.
+    /// </exception>
     public async Task StopAsync()
     {
         var failures = await DrainAndStopAllAsync();
@@ -102,7 +122,8 @@ public sealed partial class ServiceList
         return failures;
     }
 
-    private async Task RunPhaseAsync(INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
+    private async Task RunPhaseAsync(
+        INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
     {
         var running = InvokePhaseAsync();
         try
@@ -115,7 +136,8 @@ public sealed partial class ServiceList
         {
             TookTooLong(_logger, service.Name, phase, timeout);
             _ = running.ContinueWith(
-                faulted => StopFailed(_logger, new ServiceFailedException(service.Name, phase, faulted.Exception!.InnerException!)),
+                faulted => StopFailed(
+                    _logger, new ServiceFailedException(service.Name, phase, faulted.Exception!.InnerException!)),
                 CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         }
         catch (Exception e)
@@ -140,7 +162,8 @@ public sealed partial class ServiceList
             var missing = service.After.FirstOrDefault(needed => !ContainsService(services, needed));
             if (missing is not null)
             {
-                throw new ArgumentException($"The service '{service.Name}' needs '{missing}', which is not there.", nameof(services));
+                throw new ArgumentException(
+                    $"The service '{service.Name}' needs '{missing}', which is not there.", nameof(services));
             }
         }
     }
@@ -183,7 +206,9 @@ public sealed partial class ServiceList
         return [.. path[path.IndexOf(name)..], name];
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The service {Service} did not {Phase} within {Timeout}: the node goes on without it")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The service {Service} did not {Phase} within {Timeout}: the node goes on without it")]
     private static partial void TookTooLong(ILogger log, string service, string phase, TimeSpan timeout);
 
     [LoggerMessage(Level = LogLevel.Error, Message = "The node did not stop in order")]

@@ -8,9 +8,16 @@ using Milena.Settings;
 
 namespace Milena.Host.Services;
 
-/// <summary>The coordinators that store the progress of share groups, one for each partition of the state topic that this broker leads.</summary>
+/// <summary>
+/// The coordinators that store the progress of share groups, one for each partition of the state topic that this broker
+/// leads.
+/// </summary>
 internal sealed class ShareCoordinatorsService(
-    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators) : INodeService
+    ActorSystem system,
+    StaticSettings settings,
+    ReplicaHost replicas,
+    MetadataStore metadata,
+    CoordinatorDirectory coordinators) : INodeService
 {
     public const string ServiceName = "share-coordinators";
 
@@ -25,7 +32,11 @@ internal sealed class ShareCoordinatorsService(
         var shareSettings = ShareSettings.From(settings);
         var codec = (CompressionCodec)settings.GetInt("share.coordinator.state.topic.compression.codec");
         var kind = new CoordinatorActor.Kind(
-            TopicNames.ShareGroupState, () => new ShareCoordinator(shareSettings), codec, replicas.Contact, replicas.RecordTime)
+            TopicNames.ShareGroupState,
+            () => new ShareCoordinator(shareSettings),
+            codec,
+            replicas.Contact,
+            replicas.RecordTime)
         {
             Calls = new ShareLogPruner(replicas, metadata),
         };
@@ -40,7 +51,8 @@ internal sealed class ShareCoordinatorsService(
         {
             var topics = deleted.Select(topic => topic.Id).ToList();
             manager.Tell(
-                new CoordinatorManager.TopicsDeleted((coordinator, _, effects) => ((ShareCoordinator)coordinator).TopicsDeleted(topics, effects)),
+                new CoordinatorManager.TopicsDeleted(
+                    (coordinator, _, effects) => ((ShareCoordinator)coordinator).TopicsDeleted(topics, effects)),
                 ActorRefs.NoSender);
         }
     }

@@ -9,10 +9,14 @@ namespace Milena.Host.Services;
 /// Records which tiered store the cluster's topics were copied to, and warns when the settings name another store:
 /// records that only the old store has cannot be read any more.
 /// </summary>
-/// <remarks>After moving the records, the operator deletes this service's file and restarts the node, which then reads the new store.</remarks>
+/// <remarks>
+/// After moving the records, the operator deletes this service's file and restarts the node, which then reads the new
+/// store.
+/// </remarks>
 /// <param name="directory">Where the metadata log lies: the node does not run without it.</param>
 /// <param name="place">The store that the settings name, without credentials.</param>
-internal sealed class TierStoreService(IDisk disk, string directory, string place, MetadataStore metadata, ILogger log) : INodeService
+internal sealed class TierStoreService(IDisk disk, string directory, string place, MetadataStore metadata, ILogger log)
+    : INodeService
 {
     public const string FileName = "tier.store";
 
@@ -87,5 +91,6 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
             + $"delete {Path.Combine(directory, FileName)}, and start this node again";
 
     private static bool IsTiered(IReadOnlyDictionary<string, string> configs) =>
-        configs.TryGetValue("remote.storage.enable", out var value) && value.Trim().Equals("true", StringComparison.OrdinalIgnoreCase);
+        configs.TryGetValue("remote.storage.enable", out var value)
+        && value.Trim().Equals("true", StringComparison.OrdinalIgnoreCase);
 }

@@ -9,10 +9,17 @@ using Milena.Settings;
 
 namespace Milena.Host.Services;
 
-/// <summary>The coordinators of transactions, one for each partition of the transactions topic that this broker leads.</summary>
+/// <summary>
+/// The coordinators of transactions, one for each partition of the transactions topic that this broker leads.
+/// </summary>
 internal sealed class TransactionCoordinatorsService(
-    ActorSystem system, StaticSettings settings, ReplicaHost replicas, MetadataStore metadata, CoordinatorDirectory coordinators,
-    ILeaderConnector connector, ILogger log) : INodeService
+    ActorSystem system,
+    StaticSettings settings,
+    ReplicaHost replicas,
+    MetadataStore metadata,
+    CoordinatorDirectory coordinators,
+    ILeaderConnector connector,
+    ILogger log) : INodeService
 {
     public const string ServiceName = "transaction-coordinators";
 
@@ -26,9 +33,13 @@ internal sealed class TransactionCoordinatorsService(
     public Task StartAsync(CancellationToken stopping)
     {
         var transactionSettings = TransactionSettings.From(settings);
-        var markers = new MarkerDelivery(replicas.BrokerId, metadata, new MarkerWriter(replicas, coordinators), _requests, replicas.Time, log);
+        var markers = new MarkerDelivery(
+            replicas.BrokerId, metadata, new MarkerWriter(replicas, coordinators), _requests, replicas.Time, log);
         var kind = new CoordinatorActor.Kind(
-            TopicNames.TransactionState, () => new TransactionCoordinator(transactionSettings), CompressionCodec.None, replicas.Contact,
+            TopicNames.TransactionState,
+            () => new TransactionCoordinator(transactionSettings),
+            CompressionCodec.None,
+            replicas.Contact,
             replicas.RecordTime)
         { Calls = markers };
         system.ActorOf(CoordinatorManager.Props(kind, replicas.Directory, coordinators), ServiceName);

@@ -6,7 +6,8 @@ using Milena.Host.Metrics;
 namespace Milena.Host.Telemetry;
 
 /// <summary>
-/// Publishes the metrics of the node's page as instruments with the same names. A read refreshes the page once for all instruments.
+/// Publishes the metrics of the node's page as instruments with the same names. A read refreshes the page once for all
+/// instruments.
 /// </summary>
 internal sealed class PageInstruments : IDisposable
 {
@@ -56,7 +57,8 @@ internal sealed class PageInstruments : IDisposable
         {
             if (_page is { } page && Stopwatch.GetElapsedTime(_refreshedAt) > PageLifetime)
             {
-                // Blocking is safe here: this runs on the thread of OpenTelemetry's reader, which has nothing else to do.
+                // Blocking is safe here: this runs on the thread of OpenTelemetry's reader, which has nothing else to
+                // do.
                 UpdateInstruments(page.ListAsync(CancellationToken.None).GetAwaiter().GetResult());
             }
 
@@ -67,7 +69,8 @@ internal sealed class PageInstruments : IDisposable
     private void UpdateInstruments(MetricsList list)
     {
         _values = list.Metrics.ToDictionary(
-            metric => metric.Name, metric => metric.Values.ConvertAll(value => new Measurement<double>(value.Value, value.Labels)));
+            metric => metric.Name,
+            metric => metric.Values.ConvertAll(value => new Measurement<double>(value.Value, value.Labels)));
         _refreshedAt = Stopwatch.GetTimestamp();
         foreach (var metric in list.Metrics)
         {
@@ -78,11 +81,13 @@ internal sealed class PageInstruments : IDisposable
 
             if (metric.Rises)
             {
-                _meter.CreateObservableCounter(metric.Name, () => ReadMeasurements(metric.Name), description: metric.Help);
+                _meter.CreateObservableCounter(
+                    metric.Name, () => ReadMeasurements(metric.Name), description: metric.Help);
             }
             else
             {
-                _meter.CreateObservableGauge(metric.Name, () => ReadMeasurements(metric.Name), description: metric.Help);
+                _meter.CreateObservableGauge(
+                    metric.Name, () => ReadMeasurements(metric.Name), description: metric.Help);
             }
         }
     }

@@ -11,9 +11,12 @@ using OpenTelemetry.Trace;
 
 namespace Milena.Host.Telemetry;
 
-/// <summary>Sends the node's traces, metrics and logs to a collector, as the standard variables of OpenTelemetry say.</summary>
+/// <summary>
+/// Sends the node's traces, metrics and logs to a collector, as the standard variables of OpenTelemetry say.
+/// </summary>
 /// <remarks>
-/// Its libraries are loaded by the first use of this class, which only these variables cause. The class outlives the nodes of its process.
+/// Its libraries are loaded by the first use of this class, which only these variables cause. The class outlives the
+/// nodes of its process.
 /// </remarks>
 internal sealed class TelemetryExport : IDisposable
 {

@@ -10,7 +10,8 @@ public sealed record TelemetryVariables(bool Traces, bool Metrics, bool Logs)
     /// <param name="environment">The process's variables.</param>
     public static TelemetryVariables Of(IEnumerable<KeyValuePair<string, string>> environment)
     {
-        var variables = environment.Where(pair => pair.Key.StartsWith("OTEL_", StringComparison.Ordinal) && pair.Value.Length > 0)
+        var variables = environment.Where(
+            pair => pair.Key.StartsWith("OTEL_", StringComparison.Ordinal) && pair.Value.Length > 0)
             .ToDictionary(StringComparer.Ordinal);
         if (string.Equals(variables.GetValueOrDefault("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase))
         {

@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Host.Telemetry;
 
 /// <summary>
-/// Creates a span for each Kafka request. The protocol carries no trace context, so each request starts a trace, unless a service of this node sends
-/// it within its own trace.
+/// Creates a span for each Kafka request. The protocol carries no trace context, so each request starts a trace, unless
+/// a service of this node sends it within its own trace.
 /// </summary>
 internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatcher
 {
@@ -27,7 +27,9 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
             return inner.DispatchAsync(context, request);
         }
 
-        span.SetTag("messaging.system", "kafka").SetTag("messaging.client.id", context.ClientId).SetTag("kafka.api.version", context.ApiVersion);
+        span.SetTag("messaging.system", "kafka")
+            .SetTag("messaging.client.id", context.ClientId)
+            .SetTag("kafka.api.version", context.ApiVersion);
         try
         {
             // Dispatch synchronously up to the first await, which fixes the order of requests.
@@ -42,7 +44,8 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
 
     public IResponseMessage UnsupportedApiVersions() => inner.UnsupportedApiVersions();
 
-    private static async ValueTask<IResponseMessage?> EndSpanAfterResponseAsync(Activity span, ValueTask<IResponseMessage?> response)
+    private static async ValueTask<IResponseMessage?> EndSpanAfterResponseAsync(
+        Activity span, ValueTask<IResponseMessage?> response)
     {
         try
         {

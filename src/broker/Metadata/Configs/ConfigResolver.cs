@@ -23,7 +23,8 @@ public enum ConfigSource : sbyte
 public readonly record struct ConfigSynonym(string Name, string? Value, ConfigSource Source);
 
 /// <summary>A setting with the value in force, and all layers that set it, the winning one first.</summary>
-public sealed record ResolvedConfig(SettingDefinition Definition, string? Value, ConfigSource Source, IReadOnlyList<ConfigSynonym> Synonyms)
+public sealed record ResolvedConfig(
+    SettingDefinition Definition, string? Value, ConfigSource Source, IReadOnlyList<ConfigSynonym> Synonyms)
 {
     /// <summary>For a broker setting: a sentence that says that its value has no effect; null if it has one.</summary>
     public string? NoEffectReason => Source is ConfigSource.DynamicBroker or ConfigSource.DynamicDefaultBroker
@@ -31,11 +32,14 @@ public sealed record ResolvedConfig(SettingDefinition Definition, string? Value,
         : SettingsWithoutEffect.Explain(Definition.Name);
 }
 
-/// <summary>Kafka's layering of settings: topic, this broker, all brokers, configuration file, default; first one set wins.</summary>
+/// <summary>
+/// Kafka's layering of settings: topic, this broker, all brokers, configuration file, default; first one set wins.
+/// </summary>
 public sealed class ConfigResolver(StaticSettings settings, int brokerId)
 {
     /// <summary>
-    /// Broker settings that are synonyms, such as the same time in ms and in hours. Each name maps to all of them; the first one set wins.
+    /// Broker settings that are synonyms, such as the same time in ms and in hours. Each name maps to all of them; the
+    /// first one set wins.
     /// </summary>
     private static readonly FrozenDictionary<string, IReadOnlyList<string>> Families = SettingTable.Topic.All
         .SelectMany(definition => definition.BrokerSynonyms, (definition, name) => (name, definition.BrokerSynonyms))
@@ -54,9 +58,14 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
 
     /// <summary>The effective value of a setting of a subscription to the metrics of clients.</summary>
     public ResolvedConfig ClientMetrics(MetadataImage image, string subscription, SettingDefinition definition) =>
-        ResolveForResource(image, new ConfigResource(ConfigResourceType.ClientMetrics, subscription), ConfigSource.ClientMetrics, definition);
+        ResolveForResource(
+            image,
+            new ConfigResource(ConfigResourceType.ClientMetrics, subscription),
+            ConfigSource.ClientMetrics,
+            definition);
 
-    private ResolvedConfig ResolveForResource(MetadataImage image, in ConfigResource resource, ConfigSource source, SettingDefinition definition)
+    private ResolvedConfig ResolveForResource(
+        MetadataImage image, in ConfigResource resource, ConfigSource source, SettingDefinition definition)
     {
         var layers = new List<ConfigSynonym>(3);
         if (image.ConfigOf(resource).TryGetValue(definition.Name, out var own))
@@ -75,12 +84,14 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
 
     /// <summary>The value of a topic's setting, null where it has none.</summary>
     public string? TopicValue(MetadataImage image, string topic, string name) =>
-        image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(name) ?? ConvertToUnitOfSetting(name, FindInheritedValue(image, SettingTable.Topic.Find(name)!));
+        image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(name)
+        ?? ConvertToUnitOfSetting(name, FindInheritedValue(image, SettingTable.Topic.Find(name)!));
 
     /// <summary>The value of a setting that its resource does not set.</summary>
-    private ConfigSynonym FindInheritedValue(MetadataImage image, SettingDefinition definition) => definition.BrokerSynonyms
-        .SelectMany(synonym => ListBrokerLayers(image, synonym))
-        .FirstOrDefault(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default));
+    private ConfigSynonym FindInheritedValue(MetadataImage image, SettingDefinition definition) =>
+        definition.BrokerSynonyms
+            .SelectMany(synonym => ListBrokerLayers(image, synonym))
+            .FirstOrDefault(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default));
 
     /// <summary>The setting of this broker.</summary>
     public ResolvedConfig Broker(MetadataImage image, SettingDefinition definition)
@@ -91,20 +102,26 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     }
 
     /// <summary>The value of this broker's setting in force now, null where it has none.</summary>
-    public string? BrokerValue(MetadataImage image, string name) => Broker(image, DynamicBrokerSettings.Find(name)!).Value;
-
-    /// <summary>The value that is set at run time for a broker or for all brokers, null if there is none. Cheap enough for each request.</summary>
-    public static string? DynamicValue(MetadataImage image, int brokerId, string name) =>
-        image.ConfigOf(ConfigResource.Broker(brokerId)).GetValueOrDefault(name) ?? image.ConfigOf(ConfigResource.AllBrokers).GetValueOrDefault(name);
+    public string? BrokerValue(MetadataImage image, string name) =>
+        Broker(image, DynamicBrokerSettings.Find(name)!).Value;
 
     /// <summary>
-    /// The synonyms to report for a setting, as in Kafka: the layers of its family ordered by source, starting at the first layer
-    /// with the setting's own name.
+    /// The value that is set at run time for a broker or for all brokers, null if there is none. Cheap enough for each
+    /// request.
+    /// </summary>
+    public static string? DynamicValue(MetadataImage image, int brokerId, string name) =>
+        image.ConfigOf(ConfigResource.Broker(brokerId)).GetValueOrDefault(name)
+        ?? image.ConfigOf(ConfigResource.AllBrokers).GetValueOrDefault(name);
+
+    /// <summary>
+    /// The synonyms to report for a setting, as in Kafka: the layers of its family ordered by source, starting at the
+    /// first layer with the setting's own name.
     /// </summary>
     private List<ConfigSynonym> ListBrokerSynonyms(MetadataImage image, string name)
     {
         var family = Families.GetValueOrDefault(name) ?? [name];
-        var defaults = family.Select(member => new ConfigSynonym(member, DynamicBrokerSettings.Find(member)!.Default, ConfigSource.Default))
+        var defaults = family.Select(
+            member => new ConfigSynonym(member, DynamicBrokerSettings.Find(member)!.Default, ConfigSource.Default))
             .Where(synonym => synonym.Value is not null);
         return [.. family.SelectMany(member => ListBrokerLayers(image, member))
             .OrderBy(layer => layer.Source).Concat(defaults).SkipWhile(layer => layer.Name != name)];
@@ -130,7 +147,9 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
 
     private static string? ConvertToUnitOfSetting(string topicSetting, ConfigSynonym winner)
     {
-        if (winner.Value is null || winner.Name == topicSetting || !topicSetting.EndsWith(".ms", StringComparison.Ordinal))
+        if (winner.Value is null
+            || winner.Name == topicSetting
+            || !topicSetting.EndsWith(".ms", StringComparison.Ordinal))
         {
             return winner.Value;
         }

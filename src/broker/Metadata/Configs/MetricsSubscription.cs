@@ -7,7 +7,8 @@ namespace Milena.Metadata.Configs;
 
 /// <summary>What a subscription can select a client by.</summary>
 /// <param name="Port">Null for a client without a socket of its own.</param>
-public sealed record MetricsClient(string InstanceId, string? ClientId, string SoftwareName, string SoftwareVersion, string Address, int? Port);
+public sealed record MetricsClient(
+    string InstanceId, string? ClientId, string SoftwareName, string SoftwareVersion, string Address, int? Port);
 
 /// <summary>Which metrics which clients push to brokers, and how often (KIP-714).</summary>
 public sealed class MetricsSubscription
@@ -45,7 +46,8 @@ public sealed class MetricsSubscription
             _match.Add((selector, new RegularExpression(pattern, RegexDialect.Java, isWhole: true)));
         }
 
-        string ValueOf(string name) => settings.GetValueOrDefault(name) ?? SettingTable.ClientMetrics.Find(name)!.Default!;
+        string ValueOf(string name) =>
+            settings.GetValueOrDefault(name) ?? SettingTable.ClientMetrics.Find(name)!.Default!;
     }
 
     /// <summary>The subscription of clients that no other one selects. Its interval says when they ask again.</summary>
@@ -71,5 +73,6 @@ public sealed class MetricsSubscription
     }
 
     /// <exception cref="RegexMatchTimeoutException">A pattern takes too long for this client's names.</exception>
-    public bool Selects(MetricsClient client) => _match.TrueForAll(entry => entry.Of(client) is { } text && entry.Pattern.IsMatch(text));
+    public bool Selects(MetricsClient client) =>
+        _match.TrueForAll(entry => entry.Of(client) is { } text && entry.Pattern.IsMatch(text));
 }

@@ -15,7 +15,8 @@ public sealed class ScheduleTopics
     private volatile Snapshot? _snapshot;
 
     private sealed record Snapshot(
-        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs, FrozenDictionary<string, string> Targets);
+        ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs,
+        FrozenDictionary<string, string> Targets);
 
     /// <summary>The target of each schedule topic.</summary>
     public FrozenDictionary<string, string> TargetsIn(MetadataImage image)
@@ -23,7 +24,9 @@ public sealed class ScheduleTopics
         if (_snapshot is not { } snapshot || !ReferenceEquals(snapshot.Configs, image.Configs))
         {
             var targets = image.Configs
-                .Where(config => config.Key.Type == ConfigResourceType.Topic && config.Value.ContainsKey(Schedules.TargetSetting))
+                .Where(
+                    config => config.Key.Type == ConfigResourceType.Topic
+                        && config.Value.ContainsKey(Schedules.TargetSetting))
                 .ToFrozenDictionary(config => config.Key.Name, config => config.Value[Schedules.TargetSetting]);
             snapshot = new Snapshot(image.Configs, targets);
             _snapshot = snapshot;
@@ -32,7 +35,8 @@ public sealed class ScheduleTopics
         return snapshot.Targets;
     }
 
-    public static bool IsPaused(MetadataImage image, string topic) => IsSettingEnabled(image, topic, Schedules.PausedSetting);
+    public static bool IsPaused(MetadataImage image, string topic) =>
+        IsSettingEnabled(image, topic, Schedules.PausedSetting);
 
     /// <returns>Why a topic takes no delivered record now; null if it does.</returns>
     public static string? FindTargetProblem(MetadataImage image, string target)
@@ -55,10 +59,14 @@ public sealed class ScheduleTopics
         return IsScheduleTopic(image, target) ? $"The target topic {target} is itself a schedule topic." : null;
     }
 
-    /// <summary>Checks a new topic's place among the others. Its target may be created later, so that tools can create topics in any order.</summary>
+    /// <summary>
+    /// Checks a new topic's place among the others. Its target may be created later, so that tools can create topics in
+    /// any order.
+    /// </summary>
     /// <param name="serviceTopics">The topics in which the cluster's services keep their state.</param>
     /// <returns>Null if the topic may be created.</returns>
-    internal static string? CheckNew(MetadataImage image, CreateTopicsRequest.CreatableTopic created, IReadOnlyCollection<string> serviceTopics)
+    internal static string? CheckNew(
+        MetadataImage image, CreateTopicsRequest.CreatableTopic created, IReadOnlyCollection<string> serviceTopics)
     {
         var topic = created.Name;
         if (created.Configs.Find(config => config.Name == Schedules.TargetSetting)?.Value is not { } target)
@@ -66,12 +74,15 @@ public sealed class ScheduleTopics
             return null;
         }
 
-        if (Array.Find([topic, target], name => TopicNames.IsInternal(name) || serviceTopics.Contains(name)) is { } reserved)
+        if (Array.Find([topic, target], name => TopicNames.IsInternal(name) || serviceTopics.Contains(name))
+            is { } reserved)
         {
             return $"The topic {reserved} belongs to the cluster, and can be neither a schedule topic nor its target.";
         }
 
-        if (target == topic || IsScheduleTopic(image, target) || new ScheduleTopics().TargetsIn(image).Values.Contains(topic))
+        if (target == topic
+            || IsScheduleTopic(image, target)
+            || new ScheduleTopics().TargetsIn(image).Values.Contains(topic))
         {
             return "The target of a schedule topic cannot itself be a schedule topic.";
         }

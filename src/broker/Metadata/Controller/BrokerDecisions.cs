@@ -8,13 +8,24 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Registers a new broker, or a new incarnation of a known one. The broker is fenced until it reports that it has caught up.</summary>
+/// <summary>
+/// Registers a new broker, or a new incarnation of a known one. The broker is fenced until it reports that it has
+/// caught up.
+/// </summary>
 public static class RegisterBrokerDecision
 {
-    /// <param name="nextOffset">The metadata offset that the registration will have; it becomes the broker's epoch.</param>
-    /// <param name="clusterId">The cluster's own id: a broker that carries another one was formatted for another cluster.</param>
+    /// <param name="nextOffset">
+    /// The metadata offset that the registration will have; it becomes the broker's epoch.
+    /// </param>
+    /// <param name="clusterId">
+    /// The cluster's own id: a broker that carries another one was formatted for another cluster.
+    /// </param>
     public static Decision Decide(
-        MetadataImage image, BrokerRegistrationRequest request, ControllerContext context, long nextOffset, string clusterId)
+        MetadataImage image,
+        BrokerRegistrationRequest request,
+        ControllerContext context,
+        long nextOffset,
+        string clusterId)
     {
         if (request.Features.Count == 0 && image.Brokers.TryGetValue(request.BrokerId, out var running)
             && (running.IncarnationId, running.Epoch) == (request.IncarnationId, request.PreviousBrokerEpoch))
@@ -31,32 +42,43 @@ public static class RegisterBrokerDecision
         var records = new List<IMessage> { CreateRegistrationRecord(request, nextOffset) };
         if (image.Features.IsEmpty)
         {
-            // Only a new cluster takes its feature levels here. Later the operator raises them (UpdateFeatures), once all brokers support them.
+            // Only a new cluster takes its feature levels here. Later the operator raises them (UpdateFeatures), once
+            // all brokers support them.
             records.AddRange(UpdateFeaturesDecision.CreateInitialFeatureRecords(image, context));
         }
 
-        // The image may still show the previous incarnation as leader. If it did not close its logs, it may also lack records that it acknowledged.
+        // The image may still show the previous incarnation as leader. If it did not close its logs, it may also lack
+        // records that it acknowledged.
         var changes = context.Changes(image, id => id != request.BrokerId);
-        records.AddRange(HasShutDownCleanly(image, request) ? changes.BrokerLeft(request.BrokerId) : changes.BrokerLostRecords(request.BrokerId));
+        records.AddRange(
+            HasShutDownCleanly(image, request)
+                ? changes.BrokerLeft(request.BrokerId)
+                : changes.BrokerLostRecords(request.BrokerId));
         return new Decision(records, new BrokerRegistrationResponse { BrokerEpoch = nextOffset });
     }
 
-    /// <summary>The request with which a running broker changes its addresses. Its epoch, state and partitions stay as they are.</summary>
-    /// <remarks>The request names no features, so that a controller of an earlier version refuses it and does not take it for a restart.</remarks>
-    public static BrokerRegistrationRequest Amendment(BrokerRegistration running, string clusterId, IEnumerable<BrokerEndPoint> endPoints) => new()
-    {
-        BrokerId = running.Id,
-        ClusterId = clusterId,
-        IncarnationId = running.IncarnationId,
-        PreviousBrokerEpoch = running.Epoch,
-        Listeners = [.. endPoints.Select(endPoint => new BrokerRegistrationRequest.Listener
+    /// <summary>
+    /// The request with which a running broker changes its addresses. Its epoch, state and partitions stay as they are.
+    /// </summary>
+    /// <remarks>
+    /// The request names no features, so that a controller of an earlier version refuses it and does not take it for a
+    /// restart.
+    /// </remarks>
+    public static BrokerRegistrationRequest Amendment(
+        BrokerRegistration running, string clusterId, IEnumerable<BrokerEndPoint> endPoints) => new()
+        {
+            BrokerId = running.Id,
+            ClusterId = clusterId,
+            IncarnationId = running.IncarnationId,
+            PreviousBrokerEpoch = running.Epoch,
+            Listeners = [.. endPoints.Select(endPoint => new BrokerRegistrationRequest.Listener
         {
             Name = endPoint.ListenerName,
             Host = endPoint.Host,
             Port = (ushort)endPoint.Port,
             SecurityProtocol = endPoint.SecurityProtocol,
         })],
-    };
+        };
 
     private static Decision UpdateEndpoints(BrokerRegistration running, BrokerRegistrationRequest request)
     {
@@ -65,13 +87,17 @@ public static class RegisterBrokerDecision
         return new Decision([record], new BrokerRegistrationResponse { BrokerEpoch = running.Epoch });
     }
 
-    /// <summary>Whether the last registered incarnation closed all its logs, no other has run since, and no log directory is missing.</summary>
+    /// <summary>
+    /// Whether the last registered incarnation closed all its logs, no other has run since, and no log directory is
+    /// missing.
+    /// </summary>
     private static bool HasShutDownCleanly(MetadataImage image, BrokerRegistrationRequest request) =>
         image.Brokers.TryGetValue(request.BrokerId, out var before)
         && before.Epoch == request.PreviousBrokerEpoch
         && before.LogDirectories.All(request.LogDirs.Contains);
 
-    private static ErrorCode ValidateRegistration(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context, string clusterId)
+    private static ErrorCode ValidateRegistration(
+        MetadataImage image, BrokerRegistrationRequest request, ControllerContext context, string clusterId)
     {
         if (request.ClusterId != clusterId)
         {
@@ -93,27 +119,30 @@ public static class RegisterBrokerDecision
             return ErrorCode.DuplicateBrokerRegistration;
         }
 
-        return HasLostAllDirectories(before, request) && IsLastHolderAmongOthers(image, request.BrokerId) ? ErrorCode.InvalidRegistration : ErrorCode.None;
+        return HasLostAllDirectories(before, request) && IsLastHolderAmongOthers(image, request.BrokerId)
+            ? ErrorCode.InvalidRegistration
+            : ErrorCode.None;
     }
 
     private static bool HasLostAllDirectories(BrokerRegistration before, BrokerRegistrationRequest request) =>
         before.LogDirectories.Length > 0 && !before.LogDirectories.Any(request.LogDirs.Contains);
 
     /// <summary>
-    /// Whether the broker is the only replica known to hold all records of a replicated partition. With empty disks it would be elected, and the
-    /// other replicas would truncate what they still hold. If the disks are really lost, the operator can first unregister the broker
-    /// (UnregisterBroker) or elect another replica uncleanly.
+    /// Whether the broker is the only replica known to hold all records of a replicated partition. With empty disks it
+    /// would be elected, and the other replicas would truncate what they still hold. If the disks are really lost, the
+    /// operator can first unregister the broker (UnregisterBroker) or elect another replica uncleanly.
     /// </summary>
     private static bool IsLastHolderAmongOthers(MetadataImage image, int brokerId) => image.TopicsById.Values.Any(
-        topic => topic.Partitions.Any(partition => partition.Replicas.Length > 1 && partition.Holders is [var last] && last == brokerId));
+        topic => topic.Partitions.Any(
+            partition => partition.Replicas.Length > 1 && partition.Holders is [var last] && last == brokerId));
 
     private static bool SupportsFeatureLevel(BrokerRegistrationRequest request, string feature, short level) =>
         request.Features.Any(supported => supported.Name == feature && supported.MinSupportedVersion <= level
             && level <= supported.MaxSupportedVersion);
 
     /// <summary>
-    /// Whether a second process claims the broker id. A process at the same cluster address has replaced the previous one: two
-    /// cannot bind the same port.
+    /// Whether a second process claims the broker id. A process at the same cluster address has replaced the previous
+    /// one: two cannot bind the same port.
     /// </summary>
     private static bool IsAnotherProcess(BrokerRegistration before, BrokerRegistrationRequest request)
     {
@@ -147,11 +176,14 @@ public static class RegisterBrokerDecision
     };
 }
 
-/// <summary>Unfences a broker that has caught up, fences one that is absent or asks for it, and moves leaders off one that shuts down.</summary>
+/// <summary>
+/// Unfences a broker that has caught up, fences one that is absent or asks for it, and moves leaders off one that shuts
+/// down.
+/// </summary>
 /// <remarks>
-/// Kafka's brokers send heartbeats continuously and are fenced when these stop. Here the Akka cluster watches the brokers, and a
-/// heartbeat reports only a change: the broker is ready, shuts down, or has offline or cordoned log directories. The watching
-/// node reports an absent broker with <c>WantFence</c>.
+/// Kafka's brokers send heartbeats continuously and are fenced when these stop. Here the Akka cluster watches the
+/// brokers, and a heartbeat reports only a change: the broker is ready, shuts down, or has offline or cordoned log
+/// directories. The watching node reports an absent broker with <c>WantFence</c>.
 /// </remarks>
 public static class BrokerHeartbeatDecision
 {
@@ -163,10 +195,14 @@ public static class BrokerHeartbeatDecision
         }
 
         var decision = Decide(image, broker, request, context);
-        return decision with { Records = [.. UpdateCordonedDirectories(image, broker, request.CordonedLogDirs), .. decision.Records] };
+        return decision with
+        {
+            Records = [.. UpdateCordonedDirectories(image, broker, request.CordonedLogDirs), .. decision.Records],
+        };
     }
 
-    private static Decision Decide(MetadataImage image, BrokerRegistration broker, BrokerHeartbeatRequest request, ControllerContext context)
+    private static Decision Decide(
+        MetadataImage image, BrokerRegistration broker, BrokerHeartbeatRequest request, ControllerContext context)
     {
         var caughtUp = request.CurrentMetadataOffset >= broker.Epoch;
         if (broker.LogDirectories.Any(request.OfflineLogDirs.Contains))
@@ -183,34 +219,53 @@ public static class BrokerHeartbeatDecision
 
         if (request.WantFence)
         {
-            return new Decision(FenceBroker(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
+            return new Decision(
+                FenceBroker(image, broker, context),
+                new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
         }
 
         if (broker is { Fenced: false, InControlledShutdown: true })
         {
-            return new Decision(CancelShutdown(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = false });
+            return new Decision(
+                CancelShutdown(image, broker, context),
+                new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = false });
         }
 
         if (broker.Fenced && caughtUp && context.IsReachable?.Invoke(broker) != false)
         {
-            return new Decision(UnfenceBroker(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = true, IsFenced = false });
+            return new Decision(
+                UnfenceBroker(image, broker, context),
+                new BrokerHeartbeatResponse { IsCaughtUp = true, IsFenced = false });
         }
 
         return Decision.Reject(new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
 
     /// <param name="cordoned">Null if the heartbeat does not report cordoned directories.</param>
-    private static IEnumerable<IMessage> UpdateCordonedDirectories(MetadataImage image, BrokerRegistration broker, List<Guid>? cordoned)
+    private static IEnumerable<IMessage> UpdateCordonedDirectories(
+        MetadataImage image, BrokerRegistration broker, List<Guid>? cordoned)
     {
-        if (cordoned is null || !Features.CordonsDirectories(image) || broker.CordonedDirectories.ToHashSet().SetEquals(cordoned))
+        if (cordoned is null
+            || !Features.CordonsDirectories(image)
+            || broker.CordonedDirectories.ToHashSet().SetEquals(cordoned))
         {
             return [];
         }
 
-        return [new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, CordonedLogDirs = cordoned }];
+        return
+        [
+            new BrokerRegistrationChangeRecord
+            {
+                BrokerId = broker.Id,
+                BrokerEpoch = broker.Epoch,
+                CordonedLogDirs = cordoned,
+            },
+        ];
     }
 
-    /// <summary>Handles only the offline directories. The broker repeats the rest of its heartbeat when it sees the result.</summary>
+    /// <summary>
+    /// Handles only the offline directories. The broker repeats the rest of its heartbeat when it sees the result.
+    /// </summary>
     private static Decision HandleOfflineDirectories(
         MetadataImage image, BrokerRegistration broker, List<Guid> offline, bool caughtUp, ControllerContext context)
     {
@@ -218,13 +273,21 @@ public static class BrokerHeartbeatDecision
         if (online.IsEmpty)
         {
             // The broker has no working directory left and is about to stop.
-            return new Decision(FenceBroker(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
+            return new Decision(
+                FenceBroker(image, broker, context),
+                new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
         }
 
-        var without = image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { LogDirectories = online }) };
+        var without =
+            image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { LogDirectories = online }) };
         return new Decision(
             [
-                new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, LogDirs = [.. online] },
+                new BrokerRegistrationChangeRecord
+                {
+                    BrokerId = broker.Id,
+                    BrokerEpoch = broker.Epoch,
+                    LogDirs = [.. online],
+                },
                 .. context.Changes(without, _ => true).DirectoriesFailed(broker.Id),
             ],
             new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
@@ -244,7 +307,8 @@ public static class BrokerHeartbeatDecision
         ];
     }
 
-    private static List<IMessage> UnfenceBroker(MetadataImage image, BrokerRegistration broker, ControllerContext context)
+    private static List<IMessage> UnfenceBroker(
+        MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
         var unfenced = image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { Fenced = false }) };
         return
@@ -255,17 +319,26 @@ public static class BrokerHeartbeatDecision
     }
 
     /// <summary>Ends a controlled shutdown: the broker continues after all, and may join ISRs and lead again.</summary>
-    private static List<IMessage> CancelShutdown(MetadataImage image, BrokerRegistration broker, ControllerContext context)
+    private static List<IMessage> CancelShutdown(
+        MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
-        var returned = image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { InControlledShutdown = false }) };
+        var returned =
+            image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { InControlledShutdown = false }) };
         return
         [
-            new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, InControlledShutdown = -1 },
+            new BrokerRegistrationChangeRecord
+            {
+                BrokerId = broker.Id,
+                BrokerEpoch = broker.Epoch,
+                InControlledShutdown = -1,
+            },
             .. context.Changes(returned, _ => true).OnBrokerActive(broker.Id),
         ];
     }
 
-    /// <summary>Hands leaderships over before the broker stops, so that clients need not wait until its absence is detected.</summary>
+    /// <summary>
+    /// Hands leaderships over before the broker stops, so that clients need not wait until its absence is detected.
+    /// </summary>
     private static List<IMessage> BeginShutdown(
         MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
@@ -276,7 +349,12 @@ public static class BrokerHeartbeatDecision
 
         return
         [
-            new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, InControlledShutdown = 1 },
+            new BrokerRegistrationChangeRecord
+            {
+                BrokerId = broker.Id,
+                BrokerEpoch = broker.Epoch,
+                InControlledShutdown = 1,
+            },
             .. context.Changes(image, id => id != broker.Id).BrokerLeft(broker.Id),
         ];
     }
@@ -306,7 +384,9 @@ public static class UnregisterBrokerDecision
         return new Decision(records, new UnregisterBrokerResponse());
     }
 
-    /// <summary>Clears the decommission setting, so that it does not apply to a later broker with the same id.</summary>
+    /// <summary>
+    /// Clears the decommission setting, so that it does not apply to a later broker with the same id.
+    /// </summary>
     private static ConfigRecord ClearDecommission(int brokerId)
     {
         var target = ConfigResource.Broker(brokerId);

@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Hands out producer ids to brokers in blocks, so that InitProducerId costs one metadata write in a thousand.</summary>
+/// <summary>
+/// Hands out producer ids to brokers in blocks, so that InitProducerId costs one metadata write in a thousand.
+/// </summary>
 public static class AllocateProducerIdsDecision
 {
     public const int BlockSize = 1000;
@@ -22,6 +24,8 @@ public static class AllocateProducerIdsDecision
             BrokerEpoch = request.BrokerEpoch,
             NextProducerId = image.NextProducerId + BlockSize,
         };
-        return new Decision([record], new AllocateProducerIdsResponse { ProducerIdStart = image.NextProducerId, ProducerIdLen = BlockSize });
+        return new Decision(
+            [record],
+            new AllocateProducerIdsResponse { ProducerIdStart = image.NextProducerId, ProducerIdLen = BlockSize });
     }
 }

@@ -8,7 +8,9 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Alters settings of topics, brokers, groups and client metrics: one resource at a time, all of its changes or none.</summary>
+/// <summary>
+/// Alters settings of topics, brokers, groups and client metrics: one resource at a time, all of its changes or none.
+/// </summary>
 public static class AlterConfigsDecision
 {
     /// <summary>The feature by which a broker registers that it knows the limits of single listeners.</summary>
@@ -27,32 +29,53 @@ public static class AlterConfigsDecision
 
     private sealed record Alteration(ConfigResource Target, List<Change> Changes);
 
-    public static Decision Decide(MetadataImage image, IncrementalAlterConfigsRequest request, ControllerContext context)
+    public static Decision Decide(
+        MetadataImage image, IncrementalAlterConfigsRequest request, ControllerContext context)
     {
         var alterations = request.Resources.ConvertAll(resource => new Alteration(
             ToConfigResource(resource.ResourceType, resource.ResourceName),
-            resource.Configs.ConvertAll(config => new Change(config.Name, (Operation)config.ConfigOperation, config.Value))));
+            resource.Configs.ConvertAll(
+                config => new Change(config.Name, (Operation)config.ConfigOperation, config.Value))));
         var response = new IncrementalAlterConfigsResponse();
-        var records = AlterResources(image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
-            new() { ResourceType = (sbyte)target.Type, ResourceName = target.Name, ErrorCode = error, ErrorMessage = message }));
+        var records = AlterResources(
+            image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
+                new()
+                {
+                    ResourceType = (sbyte)target.Type,
+                    ResourceName = target.Name,
+                    ErrorCode = error,
+                    ErrorMessage = message,
+                }));
         return new Decision(records, response);
     }
 
-    /// <summary>The older, non-incremental API: settings that the request does not name return to their defaults.</summary>
+    /// <summary>
+    /// The older, non-incremental API: settings that the request does not name return to their defaults.
+    /// </summary>
     public static Decision Decide(MetadataImage image, AlterConfigsRequest request, ControllerContext context)
     {
         var alterations = request.Resources.ConvertAll(resource =>
         {
             var target = ToConfigResource(resource.ResourceType, resource.ResourceName);
             // A client that writes back the settings it has read does not know the unlisted ones.
-            var kept = resource.Configs.Select(config => config.Name).Concat(TopicSettingRules.Unlisted).Concat(KeyIndexRules.Settings);
+            var kept = resource.Configs.Select(config => config.Name)
+                .Concat(TopicSettingRules.Unlisted)
+                .Concat(KeyIndexRules.Settings);
             var sets = resource.Configs.Select(config => new Change(config.Name, Operation.Set, config.Value));
-            var deletions = image.ConfigOf(target).Keys.Except(kept).Select(name => new Change(name, Operation.Delete, null));
+            var deletions = image.ConfigOf(target).Keys.Except(kept)
+                .Select(name => new Change(name, Operation.Delete, null));
             return new Alteration(target, [.. sets, .. deletions]);
         });
         var response = new AlterConfigsResponse();
-        var records = AlterResources(image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
-            new() { ResourceType = (sbyte)target.Type, ResourceName = target.Name, ErrorCode = error, ErrorMessage = message }));
+        var records = AlterResources(
+            image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
+                new()
+                {
+                    ResourceType = (sbyte)target.Type,
+                    ResourceName = target.Name,
+                    ErrorCode = error,
+                    ErrorMessage = message,
+                }));
         return new Decision(records, response);
     }
 
@@ -67,7 +90,10 @@ public static class AlterConfigsDecision
         {
             if (counts[target] > 1)
             {
-                report(target, ErrorCode.InvalidRequest, "The request names this resource twice. Put its changes into one entry.");
+                report(
+                    target,
+                    ErrorCode.InvalidRequest,
+                    "The request names this resource twice. Put its changes into one entry.");
                 continue;
             }
 
@@ -78,8 +104,11 @@ public static class AlterConfigsDecision
         return [.. records, .. DerivePartitionChanges(image, records, context)];
     }
 
-    /// <summary>The changes of partitions that follow from settings, such as those that decide which replicas may lead.</summary>
-    private static List<IMessage> DerivePartitionChanges(MetadataImage image, List<IMessage> records, ControllerContext context)
+    /// <summary>
+    /// The changes of partitions that follow from settings, such as those that decide which replicas may lead.
+    /// </summary>
+    private static List<IMessage> DerivePartitionChanges(
+        MetadataImage image, List<IMessage> records, ControllerContext context)
     {
         var changes = new List<IMessage>();
         if (records.Exists(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas }))
@@ -94,10 +123,13 @@ public static class AlterConfigsDecision
 
         // Sinks read the forks again when the leader epoch of their records changes.
         var forked = records.OfType<ConfigRecord>().Where(record => record.Name == TopicForks.Setting);
-        foreach (var topic in forked.Select(record => image.With(changes).FindTopic(record.ResourceName)).OfType<TopicImage>().ToList())
+        foreach (var topic in forked.Select(record => image.With(changes).FindTopic(record.ResourceName))
+            .OfType<TopicImage>()
+            .ToList())
         {
             changes.AddRange(topic.Partitions.Select(
-                (partition, index) => new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }));
+                (partition, index) =>
+                    new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }));
         }
 
         return changes;
@@ -106,7 +138,11 @@ public static class AlterConfigsDecision
     private static ConfigResource ToConfigResource(sbyte type, string name) => new((ConfigResourceType)type, name);
 
     private static (ErrorCode Error, string? Message) AlterResource(
-        MetadataImage image, ConfigResource target, List<Change> changes, ControllerContext context, List<IMessage> records)
+        MetadataImage image,
+        ConfigResource target,
+        List<Change> changes,
+        ControllerContext context,
+        List<IMessage> records)
     {
         if (CheckTarget(image, target) is { } error)
         {
@@ -118,7 +154,12 @@ public static class AlterConfigsDecision
             return (ErrorCode.InvalidRequest, $"The request changes {repeated.Key} twice. Keep one of the changes.");
         }
 
-        if (changes.Find(change => change is { Operation: Operation.Set or Operation.Append or Operation.Subtract, Value: null }) is { } valueless)
+        if (changes.Find(
+            change => change is
+            {
+                Operation: Operation.Set or Operation.Append
+                or Operation.Subtract, Value: null
+            }) is { } valueless)
         {
             return (ErrorCode.InvalidRequest, $"Null value not supported for the setting {valueless.Name}.");
         }
@@ -127,7 +168,8 @@ public static class AlterConfigsDecision
         var altered = current.ToBuilder();
         foreach (var change in changes)
         {
-            if ((CheckMinInSyncChange(image, target, change) ?? CheckCordonChange(image, target, change) ?? CheckBrokerVersions(image, target, change))
+            if ((CheckMinInSyncChange(image, target, change)
+                ?? CheckCordonChange(image, target, change) ?? CheckBrokerVersions(image, target, change))
                 is { } kept)
             {
                 return (ErrorCode.InvalidConfig, kept);
@@ -135,7 +177,8 @@ public static class AlterConfigsDecision
 
             if (ApplyChange(target, change, altered) is { } problem)
             {
-                // Kafka validates the settings of brokers and client metrics at an earlier stage than those of topics, and with another error code.
+                // Kafka validates the settings of brokers and client metrics at an earlier stage than those of topics,
+                // and with another error code.
                 var isEarly = target.Type is ConfigResourceType.Broker or ConfigResourceType.ClientMetrics;
                 return (isEarly ? ErrorCode.InvalidRequest : ErrorCode.InvalidConfig, problem);
             }
@@ -157,7 +200,13 @@ public static class AlterConfigsDecision
             var value = altered.GetValueOrDefault(name);
             if (value != current.GetValueOrDefault(name))
             {
-                records.Add(new ConfigRecord { ResourceType = (sbyte)target.Type, ResourceName = target.Name, Name = name, Value = value });
+                records.Add(new ConfigRecord
+                {
+                    ResourceType = (sbyte)target.Type,
+                    ResourceName = target.Name,
+                    Name = name,
+                    Value = value,
+                });
             }
         }
 
@@ -185,10 +234,15 @@ public static class AlterConfigsDecision
         };
     }
 
-    /// <summary>With eligible leader replicas, all brokers must use the same min.insync.replicas; see <see cref="UpdateFeaturesDecision"/>.</summary>
+    /// <summary>
+    /// With eligible leader replicas, all brokers must use the same min.insync.replicas; see
+    /// <see cref="UpdateFeaturesDecision"/>.
+    /// </summary>
     private static string? CheckMinInSyncChange(MetadataImage image, ConfigResource target, Change change)
     {
-        if (target.Type != ConfigResourceType.Broker || change.Name != InternalTopics.MinInSyncReplicas || !Features.KeepsEligibleLeaders(image))
+        if (target.Type != ConfigResourceType.Broker
+            || change.Name != InternalTopics.MinInSyncReplicas
+            || !Features.KeepsEligibleLeaders(image))
         {
             return null;
         }
@@ -206,7 +260,9 @@ public static class AlterConfigsDecision
         return null;
     }
 
-    /// <summary>Refuses the setting at a metadata.version at which the controller ignores cordoned directories.</summary>
+    /// <summary>
+    /// Refuses the setting at a metadata.version at which the controller ignores cordoned directories.
+    /// </summary>
     private static string? CheckCordonChange(MetadataImage image, ConfigResource target, Change change) =>
         target.Type == ConfigResourceType.Broker
         && change is { Name: CordonedLogDirs.Setting, Operation: not Operation.Delete }
@@ -214,7 +270,10 @@ public static class AlterConfigsDecision
             ? $"{CordonedLogDirs.Setting} cannot be set below level {Features.CordonedDirectoriesVersion} of {Features.MetadataVersionName}."
             : null;
 
-    /// <summary>Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not know.</summary>
+    /// <summary>
+    /// Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not
+    /// know.
+    /// </summary>
     private static string? CheckBrokerVersions(MetadataImage image, ConfigResource target, Change change)
     {
         var setsLimitForAll = target == ConfigResource.AllBrokers
@@ -230,22 +289,26 @@ public static class AlterConfigsDecision
 
     private static (ErrorCode, string)? CheckTarget(MetadataImage image, ConfigResource target) => target.Type switch
     {
-        ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var problem) => (ErrorCode.InvalidTopicException, problem),
+        ConfigResourceType.Topic when !TopicNames.TryValidate(target.Name, out var problem) =>
+            (ErrorCode.InvalidTopicException, problem),
         ConfigResourceType.Topic => null,
         ConfigResourceType.Group when target.Name.Length == 0 => (ErrorCode.InvalidRequest,
             "The request names no group. Groups have no shared default settings."),
         ConfigResourceType.Group => null,
-        ConfigResourceType.ClientMetrics when target.Name.Length == 0 => (ErrorCode.InvalidRequest, "A subscription needs a name."),
+        ConfigResourceType.ClientMetrics when target.Name.Length == 0 =>
+            (ErrorCode.InvalidRequest, "A subscription needs a name."),
         ConfigResourceType.ClientMetrics => null,
         ConfigResourceType.Broker when target.Name.Length == 0 => null,
         ConfigResourceType.Broker
-            when !int.TryParse(target.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !image.Brokers.ContainsKey(id) =>
+            when !int.TryParse(target.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                || !image.Brokers.ContainsKey(id) =>
             (ErrorCode.BrokerIdNotRegistered, $"No broker with id {target.Name} is registered."),
         ConfigResourceType.Broker => null,
         _ => (ErrorCode.InvalidRequest, $"Unsupported config resource type {(sbyte)target.Type}."),
     };
 
-    private static string? ApplyChange(ConfigResource target, Change change, ImmutableSortedDictionary<string, string>.Builder altered)
+    private static string? ApplyChange(
+        ConfigResource target, Change change, ImmutableSortedDictionary<string, string>.Builder altered)
     {
         if (change.Operation == Operation.Delete)
         {
@@ -263,7 +326,8 @@ public static class AlterConfigsDecision
         var known = table == SettingTable.Broker ? DynamicBrokerSettings.Find(change.Name) : table.Find(change.Name);
         if (known is not { } definition)
         {
-            var hint = target.Type == ConfigResourceType.Broker && change.Name.StartsWith("milena.", StringComparison.Ordinal)
+            var hint = target.Type == ConfigResourceType.Broker
+                && change.Name.StartsWith("milena.", StringComparison.Ordinal)
                 ? ". A node reads its milena.* settings from its configuration when it starts."
                 : table.Suggest(change.Name);
             return $"Unknown {target.Type.ToString().ToLowerInvariant()} config name: {change.Name}{hint}";
@@ -284,7 +348,9 @@ public static class AlterConfigsDecision
             return $"Cannot update the setting {change.Name} for all brokers: each broker has its own value. Name a broker by its id.";
         }
 
-        if (target.Type == ConfigResourceType.Broker && target != ConfigResource.AllBrokers && DynamicBrokerSettings.IsOfAllBrokers(change.Name))
+        if (target.Type == ConfigResourceType.Broker
+            && target != ConfigResource.AllBrokers
+            && DynamicBrokerSettings.IsOfAllBrokers(change.Name))
         {
             return $"Cannot update the setting {change.Name} for one broker: all brokers share its value. Set it as the cluster's default.";
         }
@@ -302,16 +368,20 @@ public static class AlterConfigsDecision
                 return $"An empty member cannot be appended to {change.Name}.";
             }
 
-            var existing = SettingDefinition.SplitList(altered.GetValueOrDefault(change.Name) ?? definition.Default ?? "");
+            var existing = SettingDefinition.SplitList(
+                altered.GetValueOrDefault(change.Name) ?? definition.Default ?? "");
             var given = SettingDefinition.SplitList(value ?? "");
-            value = string.Join(',', change.Operation == Operation.Append ? existing.Union(given) : existing.Except(given));
+            value = string.Join(
+                ',', change.Operation == Operation.Append ? existing.Union(given) : existing.Except(given));
         }
         else if (change.Operation != Operation.Set)
         {
             return $"Unknown operation {(sbyte)change.Operation} on {change.Name}.";
         }
 
-        var problem = target.Type == ConfigResourceType.Topic ? TopicSettingRules.Check(change.Name, value) : definition.Check(value);
+        var problem = target.Type == ConfigResourceType.Topic
+            ? TopicSettingRules.Check(change.Name, value)
+            : definition.Check(value);
         if (problem is null)
         {
             altered[change.Name] = definition.ToStored(value!);

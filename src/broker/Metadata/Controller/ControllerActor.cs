@@ -10,19 +10,25 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// The only writer of the cluster's metadata. It lives exactly while its node leads the quorum, decides one request at a time on the basis of all its
-/// earlier decisions, and responds when the decision is committed and applied.
+/// The only writer of the cluster's metadata. It lives exactly while its node leads the quorum, decides one request at
+/// a time on the basis of all its earlier decisions, and responds when the decision is committed and applied.
 /// </summary>
 /// <remarks>
-/// Decisions use the actor's latest image, which may be ahead of the committed one. A failed append makes that image invalid: the actor fails all
-/// waiting requests and stops, and a new actor starts from the committed image when the node leads again. The actor is never restarted, because a
-/// restart would use its initial image. A decision that throws is a bug in that decision and fails only its own request.
+/// Decisions use the actor's latest image, which may be ahead of the committed one. A failed append makes that image
+/// invalid: the actor fails all waiting requests and stops, and a new actor starts from the committed image when the
+/// node leads again. The actor is never restarted, because a restart would use its initial image. A decision that
+/// throws is a bug in that decision and fails only its own request.
 /// </remarks>
 public sealed class ControllerActor : ReceiveActor, IWithTimers
 {
-    /// <summary>Decide on a request in Kafka's own form: CreateTopics, AllocateProducerIds, BrokerRegistration and so on.</summary>
-    /// <param name="Reply">Completed once. Fails with <see cref="NotControllerException"/> if this node is no longer the controller.</param>
-    public sealed record Decide(IRequestMessage Request, TaskCompletionSource<IResponseMessage> Reply) : INoSerializationVerificationNeeded;
+    /// <summary>
+    /// Decide on a request in Kafka's own form: CreateTopics, AllocateProducerIds, BrokerRegistration and so on.
+    /// </summary>
+    /// <param name="Reply">
+    /// Completed once. Fails with <see cref="NotControllerException"/> if this node is no longer the controller.
+    /// </param>
+    public sealed record Decide(IRequestMessage Request, TaskCompletionSource<IResponseMessage> Reply)
+        : INoSerializationVerificationNeeded;
 
     /// <summary>The metadata is committed up to the image's offset, and applied on this node.</summary>
     public sealed record Applied(MetadataImage Image) : INoSerializationVerificationNeeded;
@@ -39,7 +45,10 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         public static BalanceLeaders Instance { get; } = new();
     }
 
-    /// <summary>Continue to return leaderships to brokers that came back, to empty decommissioned brokers and to even out the others.</summary>
+    /// <summary>
+    /// Continue to return leaderships to brokers that came back, to empty decommissioned brokers and to even out the
+    /// others.
+    /// </summary>
     public sealed record BalanceReplicas : INoSerializationVerificationNeeded
     {
         public static BalanceReplicas Instance { get; } = new();
@@ -62,7 +71,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     private long _appliedOffset;
     private bool _isDiskFull;
 
-    public ControllerActor(IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch)
+    public ControllerActor(
+        IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch)
     {
         _log = log;
         _latestImage = image;
@@ -80,7 +90,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         Receive<BalanceLeaders>(_ => RunPeriodicDecision(ElectLeadersDecision.Balance));
         Receive<SweepTokens>(_ => RunPeriodicDecision(TokenDecisions.Sweep));
         var began = Stopwatch.GetTimestamp();
-        var balancer = new Balancer(() => Stopwatch.GetElapsedTime(began), what => BalancerEvents.Progress(context.Logger, what, epoch));
+        var balancer = new Balancer(
+            () => Stopwatch.GetElapsedTime(began), what => BalancerEvents.Progress(context.Logger, what, epoch));
         var leaderRestorer = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(began));
         Receive<BalanceReplicas>(_ =>
         {
@@ -92,14 +103,19 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     public ITimerScheduler? Timers { get; set; }
 
     /// <param name="epoch">The epoch in which this node leads the quorum.</param>
-    public static Props Props(IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch) =>
+    public static Props Props(
+        IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch) =>
         Akka.Actor.Props.Create(() => new ControllerActor(log, image, context, clusterId, epoch));
 
     protected override void PreStart()
     {
-        Timers!.StartPeriodicTimer(ReconcileInternalTopics.Instance, ReconcileInternalTopics.Instance, ReconcileInterval);
+        Timers!.StartPeriodicTimer(
+            ReconcileInternalTopics.Instance, ReconcileInternalTopics.Instance, ReconcileInterval);
         Timers.StartPeriodicTimer(BalanceReplicas.Instance, BalanceReplicas.Instance, ReconcileInterval);
-        Timers.StartPeriodicTimer(SweepTokens.Instance, SweepTokens.Instance, _context.Settings.GetMs("delegation.token.expiry.check.interval.ms"));
+        Timers.StartPeriodicTimer(
+            SweepTokens.Instance,
+            SweepTokens.Instance,
+            _context.Settings.GetMs("delegation.token.expiry.check.interval.ms"));
         if (_context.Settings.GetBool("auto.leader.rebalance.enable"))
         {
             Timers.StartPeriodicTimer(
@@ -109,7 +125,8 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
         if (_context.InitialUser is not null)
         {
-            // Create the first user before the first broker registers: the operator logs in as soon as the cluster responds.
+            // Create the first user before the first broker registers: the operator logs in as soon as the cluster
+            // responds.
             Self.Tell(ReconcileInternalTopics.Instance, ActorRefs.NoSender);
         }
 
@@ -167,7 +184,10 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <returns>The offset of the last record, or a failure. Any failure but a full disk fails all requests, and stops the actor.</returns>
+    /// <returns>
+    /// The offset of the last record, or a failure. Any failure but a full disk fails all requests, and stops the
+    /// actor.
+    /// </returns>
     private (long Offset, Exception? Failure) AppendAndApplyRecords(IReadOnlyList<IMessage> records)
     {
         try
@@ -180,7 +200,11 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
             }
 
             _latestImage = delta.Apply(offset, _epoch);
-            if (Invariant.Enabled) ControllerInvariants.CheckDecision(delta, _latestImage, Invariant.Check);
+            if (Invariant.Enabled)
+            {
+                ControllerInvariants.CheckDecision(delta, _latestImage, Invariant.Check);
+            }
+
             _isDiskFull = false;
             return (offset, null);
         }
@@ -217,36 +241,41 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
     }
 
-    private Decision DispatchRequest(IRequestMessage request) => MixedVersionGuard.Reject(_latestImage, request) ?? request switch
-    {
-        CreateTopicsRequest create => CreateTopicsDecision.Decide(_latestImage, create, _context),
-        DeleteTopicsRequest delete => DeleteTopicsDecision.Decide(_latestImage, delete),
-        CreatePartitionsRequest create => CreatePartitionsDecision.Decide(_latestImage, create, _context),
-        IncrementalAlterConfigsRequest alter => AlterConfigsDecision.Decide(_latestImage, alter, _context),
-        AlterConfigsRequest alter => AlterConfigsDecision.Decide(_latestImage, alter, _context),
-        AllocateProducerIdsRequest allocate => AllocateProducerIdsDecision.Decide(_latestImage, allocate),
-        BrokerRegistrationRequest { BrokerId: NodeIdDecision.NoId } query => NodeIdDecision.Decide(_latestImage, query, _context),
-        BrokerRegistrationRequest register => RegisterBrokerDecision.Decide(_latestImage, register, _context, _log.EndOffset, _context.ClusterId),
-        BrokerHeartbeatRequest beat => BrokerHeartbeatDecision.Decide(_latestImage, beat, _context),
-        AlterPartitionRequest alter => AlterPartitionDecision.Decide(_latestImage, alter, _context),
-        AssignReplicasToDirsRequest assign => AssignReplicasToDirsDecision.Decide(_latestImage, assign, _context),
-        ElectLeadersRequest elect => ElectLeadersDecision.Decide(_latestImage, elect, _context),
-        AlterPartitionReassignmentsRequest alter => AlterPartitionReassignmentsDecision.Decide(_latestImage, alter, _context),
-        UpdateFeaturesRequest update => UpdateFeaturesDecision.Decide(_latestImage, update, _context),
-        UnregisterBrokerRequest unregister => UnregisterBrokerDecision.Decide(_latestImage, unregister, _context),
-        AlterUserScramCredentialsRequest alter => AlterUserScramCredentialsDecision.Decide(_latestImage, alter),
-        SetScramKeysRequest set => AlterUserScramCredentialsDecision.SetKeys(_latestImage, set),
-        CreateAclsRequest create => CreateAclsDecision.Decide(_latestImage, create, _context),
-        DeleteAclsRequest delete => DeleteAclsDecision.Decide(_latestImage, delete),
-        CreateDelegationTokenRequest create => TokenDecisions.Create(_latestImage, create, _context),
-        RenewDelegationTokenRequest renew => TokenDecisions.Renew(_latestImage, renew, _context),
-        ExpireDelegationTokenRequest expire => TokenDecisions.Expire(_latestImage, expire, _context),
-        AlterClientQuotasRequest alter => AlterClientQuotasDecision.Decide(_latestImage, alter),
-        AlterMirrorRequest alter => MirrorDecisions.Decide(_latestImage, alter, _context),
-        _ => throw new ArgumentException($"The controller does not decide on {request.GetType().Name}."),
-    };
+    private Decision DispatchRequest(IRequestMessage request) =>
+        MixedVersionGuard.Reject(_latestImage, request) ?? request switch
+        {
+            CreateTopicsRequest create => CreateTopicsDecision.Decide(_latestImage, create, _context),
+            DeleteTopicsRequest delete => DeleteTopicsDecision.Decide(_latestImage, delete),
+            CreatePartitionsRequest create => CreatePartitionsDecision.Decide(_latestImage, create, _context),
+            IncrementalAlterConfigsRequest alter => AlterConfigsDecision.Decide(_latestImage, alter, _context),
+            AlterConfigsRequest alter => AlterConfigsDecision.Decide(_latestImage, alter, _context),
+            AllocateProducerIdsRequest allocate => AllocateProducerIdsDecision.Decide(_latestImage, allocate),
+            BrokerRegistrationRequest { BrokerId: NodeIdDecision.NoId } query =>
+                NodeIdDecision.Decide(_latestImage, query, _context),
+            BrokerRegistrationRequest register =>
+                RegisterBrokerDecision.Decide(_latestImage, register, _context, _log.EndOffset, _context.ClusterId),
+            BrokerHeartbeatRequest beat => BrokerHeartbeatDecision.Decide(_latestImage, beat, _context),
+            AlterPartitionRequest alter => AlterPartitionDecision.Decide(_latestImage, alter, _context),
+            AssignReplicasToDirsRequest assign => AssignReplicasToDirsDecision.Decide(_latestImage, assign, _context),
+            ElectLeadersRequest elect => ElectLeadersDecision.Decide(_latestImage, elect, _context),
+            AlterPartitionReassignmentsRequest alter =>
+                AlterPartitionReassignmentsDecision.Decide(_latestImage, alter, _context),
+            UpdateFeaturesRequest update => UpdateFeaturesDecision.Decide(_latestImage, update, _context),
+            UnregisterBrokerRequest unregister => UnregisterBrokerDecision.Decide(_latestImage, unregister, _context),
+            AlterUserScramCredentialsRequest alter => AlterUserScramCredentialsDecision.Decide(_latestImage, alter),
+            SetScramKeysRequest set => AlterUserScramCredentialsDecision.SetKeys(_latestImage, set),
+            CreateAclsRequest create => CreateAclsDecision.Decide(_latestImage, create, _context),
+            DeleteAclsRequest delete => DeleteAclsDecision.Decide(_latestImage, delete),
+            CreateDelegationTokenRequest create => TokenDecisions.Create(_latestImage, create, _context),
+            RenewDelegationTokenRequest renew => TokenDecisions.Renew(_latestImage, renew, _context),
+            ExpireDelegationTokenRequest expire => TokenDecisions.Expire(_latestImage, expire, _context),
+            AlterClientQuotasRequest alter => AlterClientQuotasDecision.Decide(_latestImage, alter),
+            AlterMirrorRequest alter => MirrorDecisions.Decide(_latestImage, alter, _context),
+            _ => throw new ArgumentException($"The controller does not decide on {request.GetType().Name}."),
+        };
 
-    private void RespondWhenApplied(long offset, IResponseMessage response, TaskCompletionSource<IResponseMessage> reply)
+    private void RespondWhenApplied(
+        long offset, IResponseMessage response, TaskCompletionSource<IResponseMessage> reply)
     {
         if (offset <= _appliedOffset)
         {

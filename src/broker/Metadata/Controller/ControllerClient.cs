@@ -6,16 +6,23 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Sends a broker's requests to the controller: directly if it runs on this node, otherwise through the link to its node.</summary>
+/// <summary>
+/// Sends a broker's requests to the controller: directly if it runs on this node, otherwise through the link to its
+/// node.
+/// </summary>
 public sealed class ControllerClient
 {
     private volatile Local? _local;
     private volatile IActorRef? _link;
 
-    /// <param name="Ended">Completes when the actor has stopped. Akka then drops the requests in its mailbox, and all later ones.</param>
+    /// <param name="Ended">
+    /// Completes when the actor has stopped. Akka then drops the requests in its mailbox, and all later ones.
+    /// </param>
     private sealed record Local(IActorRef Actor, Task Ended);
 
-    /// <summary>The configured failure timeouts. Callers use them to lengthen their built-in timeouts for a decision.</summary>
+    /// <summary>
+    /// The configured failure timeouts. Callers use them to lengthen their built-in timeouts for a decision.
+    /// </summary>
     public FailureTimeouts Timeouts { get; init; } = FailureTimeouts.Default;
 
     /// <summary>The controller, while it runs on this node.</summary>
@@ -32,15 +39,22 @@ public sealed class ControllerClient
         set => _link = value;
     }
 
-    /// <summary>Whether <see cref="RequestAsync"/> documents this exception: there was no response, and the caller decides what to do.</summary>
+    /// <summary>
+    /// Whether <see cref="RequestAsync"/> documents this exception: there was no response, and the caller decides what
+    /// to do.
+    /// </summary>
     public static bool IsNoResponse(Exception exception) =>
         exception is NotControllerException or TimeoutException or InvalidOperationException or Storage.LogIOException;
 
     /// <summary>Asks, and waits for the decision to be committed and applied on this node.</summary>
-    /// <exception cref="NotControllerException">There is no controller now, or it lost leadership before the decision was committed.</exception>
+    /// <exception cref="NotControllerException">
+    /// There is no controller now, or it lost leadership before the decision was committed.
+    /// </exception>
     /// <exception cref="TimeoutException">No decision within the timeout; it may still come.</exception>
     /// <exception cref="Storage.LogIOException">The controller's disk failed while it decided.</exception>
-    /// <exception cref="InvalidOperationException">The controller could not decide: a bug, or a request of a later version.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The controller could not decide: a bug, or a request of a later version.
+    /// </exception>
     public async Task<TResponse> RequestAsync<TResponse>(IRequestMessage request, TimeSpan timeout)
         where TResponse : IResponseMessage
     {
@@ -48,8 +62,12 @@ public sealed class ControllerClient
         return (TResponse)await decision.WaitAsync(timeout);
     }
 
-    /// <returns>Null where the controller does not run on this node. The task fails as <see cref="RequestAsync"/> does, without a timeout.</returns>
-    internal Task<IResponseMessage>? DecideHere(IRequestMessage request) => _local is { } local ? DecideAsync(local, request) : null;
+    /// <returns>
+    /// Null where the controller does not run on this node. The task fails as <see cref="RequestAsync"/> does, without
+    /// a timeout.
+    /// </returns>
+    internal Task<IResponseMessage>? DecideHere(IRequestMessage request) =>
+        _local is { } local ? DecideAsync(local, request) : null;
 
     private static async Task<IResponseMessage> DecideAsync(Local local, IRequestMessage request)
     {

@@ -5,7 +5,8 @@ namespace Milena.Metadata.Controller;
 
 /// <summary>What holds for every decision of the controller, whatever the request was.</summary>
 /// <remarks>
-/// Only what a decision changes is checked. Records that are replayed from the log are not: another version may have written them.
+/// Only what a decision changes is checked. Records that are replayed from the log are not: another version may have
+/// written them.
 /// </remarks>
 internal static class ControllerInvariants
 {
@@ -30,7 +31,8 @@ internal static class ControllerInvariants
         foreach (var previous in before.Brokers.Values)
         {
             // The broker epoch fences the requests of an earlier process.
-            if (after.Brokers.TryGetValue(previous.Id, out var broker) && broker.IncarnationId != previous.IncarnationId)
+            if (after.Brokers.TryGetValue(previous.Id, out var broker)
+                && broker.IncarnationId != previous.IncarnationId)
             {
                 check(broker.Epoch > previous.Epoch);
             }
@@ -43,7 +45,8 @@ internal static class ControllerInvariants
         }
     }
 
-    private static void CheckTopic(TopicImage? previousTopic, TopicImage topic, MetadataImage image, InvariantCheck check)
+    private static void CheckTopic(
+        TopicImage? previousTopic, TopicImage topic, MetadataImage image, InvariantCheck check)
     {
         foreach (var (index, partition) in topic.Partitions.Index())
         {
@@ -84,7 +87,8 @@ internal static class ControllerInvariants
         check(!partition.AddingReplicas.Any(partition.RemovingReplicas.Contains));
     }
 
-    private static void CheckEpochs(PartitionRegistration previous, PartitionRegistration partition, InvariantCheck check)
+    private static void CheckEpochs(
+        PartitionRegistration previous, PartitionRegistration partition, InvariantCheck check)
     {
         // The partition epoch fences an ISR proposal that is based on the previous state.
         check(partition.PartitionEpoch > previous.PartitionEpoch);

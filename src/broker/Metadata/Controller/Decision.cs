@@ -9,14 +9,18 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>A decision of the controller: the records to write, and the response to send once they are committed.</summary>
+/// <summary>
+/// A decision of the controller: the records to write, and the response to send once they are committed.
+/// </summary>
 /// <param name="Records">Written as one atomic append; empty when nothing changes.</param>
 public sealed record Decision(IReadOnlyList<IMessage> Records, IResponseMessage Response)
 {
     public static Decision Reject(IResponseMessage response) => new([], response);
 }
 
-/// <summary>The inputs of a decision besides the image: this node's settings, randomness and new ids. Tests can fix all of them.</summary>
+/// <summary>
+/// The inputs of a decision besides the image: this node's settings, randomness and new ids. Tests can fix all of them.
+/// </summary>
 public sealed record ControllerContext(StaticSettings Settings, Random Random, Func<Guid> NewId)
 {
     public short DefaultReplicationFactor => (short)Settings.GetInt("default.replication.factor");
@@ -26,21 +30,26 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     public string ClusterId { get; init; } = "";
 
     /// <summary>
-    /// Whether the cluster sees a registration's process alive. If so, another process that claims the broker id is a duplicate.
-    /// If not, the broker is not unfenced.
+    /// Whether the cluster sees a registration's process alive. If so, another process that claims the broker id is a
+    /// duplicate. If not, the broker is not unfenced.
     /// </summary>
     public Func<BrokerRegistration, bool>? IsReachable { get; init; }
 
     /// <summary>Whether a node votes on the metadata. An initial voter does so before it has registered.</summary>
     public Func<int, bool> IsVoter { get; init; } = _ => false;
 
-    /// <summary>The feature levels of a new cluster, from <see cref="Controller.InitialFeatures"/>; null for the highest.</summary>
+    /// <summary>
+    /// The feature levels of a new cluster, from <see cref="Controller.InitialFeatures"/>; null for the highest.
+    /// </summary>
     public IReadOnlyDictionary<string, short>? InitialFeatures { get; init; }
 
     /// <summary>The user to create in a cluster without users; null for none.</summary>
     public InitialUser? InitialUser { get; init; }
 
-    /// <summary>The topics in which the node's services keep their state. They may be created while the cluster has only one node.</summary>
+    /// <summary>
+    /// The topics in which the node's services keep their state. They may be created while the cluster has only one
+    /// node.
+    /// </summary>
     public IReadOnlyCollection<string> ServiceTopics { get; init; } = [];
 
     /// <summary>The clock by which delegation tokens expire.</summary>
@@ -49,17 +58,23 @@ public sealed record ControllerContext(StaticSettings Settings, Random Random, F
     /// <summary>For messages to the operator. Errors go to Akka's own log.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <param name="mayLead">Whether a broker that may lead according to the image still may after this decision.</param>
+    /// <param name="mayLead">
+    /// Whether a broker that may lead according to the image still may after this decision.
+    /// </param>
     /// <param name="electUncleanly">Allows unclean elections for all topics, regardless of their settings.</param>
     internal PartitionChanges Changes(MetadataImage image, Func<int, bool> mayLead, bool electUncleanly = false)
     {
         var configs = new ConfigResolver(Settings, brokerId: -1);
         return new PartitionChanges(
             image,
-            id => mayLead(id) && image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced && !broker.InControlledShutdown,
+            id => mayLead(id)
+                && image.Brokers.TryGetValue(id, out var broker)
+                && !broker.Fenced
+                && !broker.InControlledShutdown,
             topic => electUncleanly || bool.Parse(configs.TopicValue(image, topic, "unclean.leader.election.enable")!),
             new EligibleLeaders(Features.KeepsEligibleLeaders(image) ? MinInSyncReplicas : null));
         int MinInSyncReplicas(string topic) =>
-            int.Parse(configs.TopicValue(image, topic, InternalTopics.MinInSyncReplicas)!, CultureInfo.InvariantCulture);
+            int.Parse(
+                configs.TopicValue(image, topic, InternalTopics.MinInSyncReplicas)!, CultureInfo.InvariantCulture);
     }
 }

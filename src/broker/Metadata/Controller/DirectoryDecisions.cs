@@ -30,7 +30,9 @@ public static class AssignReplicasToDirsDecision
                     {
                         PartitionIndex = partition.PartitionIndex,
                         ErrorCode = seen.Add((topic.TopicId, partition.PartitionIndex))
-                            ? AssignReplicaToDirectory(image, broker, image.FindTopic(topic.TopicId), partition.PartitionIndex, directory.Id, context, records)
+                            ? AssignReplicaToDirectory(
+                                image, broker, image.FindTopic(topic.TopicId), partition.PartitionIndex, directory.Id,
+                                context, records)
                             : ErrorCode.InvalidRequest,
                     }),
                 }),
@@ -41,7 +43,12 @@ public static class AssignReplicasToDirsDecision
     }
 
     private static ErrorCode AssignReplicaToDirectory(
-        MetadataImage image, BrokerRegistration broker, TopicImage? topic, int index, Guid directory, ControllerContext context,
+        MetadataImage image,
+        BrokerRegistration broker,
+        TopicImage? topic,
+        int index,
+        Guid directory,
+        ControllerContext context,
         List<IMessage> records)
     {
         if (topic is null)
@@ -74,7 +81,10 @@ public static class AssignReplicasToDirsDecision
             return ErrorCode.None;
         }
 
-        var assigned = partition with { Directories = partition.Directories.SetItem(partition.Replicas.IndexOf(broker.Id), directory) };
+        var assigned = partition with
+        {
+            Directories = partition.Directories.SetItem(partition.Replicas.IndexOf(broker.Id), directory),
+        };
         var changes = context.Changes(image, _ => true);
         var previousDirectory = partition.DirectoryOf(broker.Id);
         PartitionChangeRecord? record;

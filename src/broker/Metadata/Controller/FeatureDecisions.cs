@@ -10,21 +10,32 @@ namespace Milena.Metadata.Controller;
 /// <param name="Max">The level that a cluster of only this version works at.</param>
 public sealed record Feature(string Name, short Min, short Max);
 
-/// <summary>Kafka's feature levels that exist here; a feature whose code is not written yet is not in the list.</summary>
+/// <summary>
+/// Kafka's feature levels that exist here; a feature whose code is not written yet is not in the list.
+/// </summary>
 public static class Features
 {
     public const string MetadataVersionName = "metadata.version";
 
-    /// <summary>Kafka 4.3's own level of metadata.version: clients and tools show it, and choose record formats by it.</summary>
+    /// <summary>
+    /// Kafka 4.3's own level of metadata.version: clients and tools show it, and choose record formats by it.
+    /// </summary>
     public const short MetadataVersion = 30;
 
-    /// <summary>From this level of metadata.version on, brokers report their cordoned log directories (KIP-1066).</summary>
+    /// <summary>
+    /// From this level of metadata.version on, brokers report their cordoned log directories (KIP-1066).
+    /// </summary>
     public const short CordonedDirectoriesVersion = 30;
 
-    /// <summary>At level 1 the controller remembers the replicas outside the ISR that hold all committed records (KIP-966).</summary>
+    /// <summary>
+    /// At level 1 the controller remembers the replicas outside the ISR that hold all committed records (KIP-966).
+    /// </summary>
     public const string EligibleLeadersName = "eligible.leader.replicas.version";
 
-    /// <summary>At level 2 clients have a producer epoch for each transaction, and brokers add partitions to transactions (KIP-890).</summary>
+    /// <summary>
+    /// At level 2 clients have a producer epoch for each transaction, and brokers add partitions to transactions
+    /// (KIP-890).
+    /// </summary>
     public const string TransactionVersionName = "transaction.version";
 
     /// <summary>At level 1 there are share groups (KIP-932).</summary>
@@ -34,31 +45,41 @@ public static class Features
     public const string StreamsVersionName = "streams.version";
 
     /// <summary>
-    /// Level 1 says that there are groups of the consumer protocol (KIP-848). They are served at level 0 too, because clusters that were founded
-    /// without this feature have such groups.
+    /// Level 1 says that there are groups of the consumer protocol (KIP-848). They are served at level 0 too, because
+    /// clusters that were founded without this feature have such groups.
     /// </summary>
     public const string GroupVersionName = "group.version";
 
     /// <summary>The features that brokers register and whose levels the controller decides.</summary>
     public static IReadOnlyList<Feature> Supported { get; } =
-        [new(EligibleLeadersName, 0, 1), new(GroupVersionName, 0, 1), new(MetadataVersionName, 7, MetadataVersion), new(ShareVersionName, 0, 1),
+        [new(EligibleLeadersName, 0, 1), new(GroupVersionName, 0, 1), new(MetadataVersionName, 7, MetadataVersion), new(
+            ShareVersionName, 0, 1),
             new(StreamsVersionName, 0, 1), new(TransactionVersionName, 0, 2)];
 
-    /// <summary>The quorum's own feature. Its level is always the highest, and is stored in the quorum's control records, not in the image.</summary>
+    /// <summary>
+    /// The quorum's own feature. Its level is always the highest, and is stored in the quorum's control records, not in
+    /// the image.
+    /// </summary>
     public static Feature Quorum { get; } = new(QuorumApis.KRaftVersion, 0, VoterSet.KRaftVersion);
 
-    public static bool KeepsEligibleLeaders(MetadataImage image) => image.Features.GetValueOrDefault(EligibleLeadersName) > 0;
+    public static bool KeepsEligibleLeaders(MetadataImage image) =>
+        image.Features.GetValueOrDefault(EligibleLeadersName) > 0;
 
     public static bool SharesGroups(MetadataImage image) => image.Features.GetValueOrDefault(ShareVersionName) > 0;
 
-    public static bool HasStreamsGroups(MetadataImage image) => image.Features.GetValueOrDefault(StreamsVersionName) > 0;
+    public static bool HasStreamsGroups(MetadataImage image) =>
+        image.Features.GetValueOrDefault(StreamsVersionName) > 0;
 
-    public static bool CordonsDirectories(MetadataImage image) => image.Features.GetValueOrDefault(MetadataVersionName) >= CordonedDirectoriesVersion;
+    public static bool CordonsDirectories(MetadataImage image) =>
+        image.Features.GetValueOrDefault(MetadataVersionName) >= CordonedDirectoriesVersion;
 }
 
-/// <summary>Raises and lowers the cluster's feature levels (KIP-584, KIP-778): all updates of a request, or none.</summary>
+/// <summary>
+/// Raises and lowers the cluster's feature levels (KIP-584, KIP-778): all updates of a request, or none.
+/// </summary>
 /// <remarks>
-/// A level is accepted only if this controller and all registered brokers support it. Absent brokers count too, because they will return.
+/// A level is accepted only if this controller and all registered brokers support it. Absent brokers count too, because
+/// they will return.
 /// </remarks>
 public static class UpdateFeaturesDecision
 {
@@ -72,7 +93,11 @@ public static class UpdateFeaturesDecision
         [
             .. Features.Supported
                 .Select(
-                    feature => new FeatureLevelRecord { Name = feature.Name, FeatureLevel = context.InitialFeatures?[feature.Name] ?? feature.Max })
+                    feature => new FeatureLevelRecord
+                    {
+                        Name = feature.Name,
+                        FeatureLevel = context.InitialFeatures?[feature.Name] ?? feature.Max,
+                    })
                 .Where(record => record.FeatureLevel > 0),
         ];
         return [.. records, .. DeriveEligibleLeaderRecords(image, records, context)];
@@ -82,7 +107,8 @@ public static class UpdateFeaturesDecision
     {
         var records = new List<IMessage>();
         // If a feature is named twice, the last update wins, as in Kafka.
-        foreach (var update in request.FeatureUpdates.GroupBy(update => update.Feature).Select(updates => updates.Last()))
+        foreach (var update in request.FeatureUpdates.GroupBy(update => update.Feature)
+            .Select(updates => updates.Last()))
         {
             if (ValidateUpdate(image, update) is { } reason)
             {
@@ -101,11 +127,14 @@ public static class UpdateFeaturesDecision
         }
 
         var response = new UpdateFeaturesResponse { ErrorMessage = null };
-        return new Decision(request.ValidateOnly ? [] : [.. records, .. DeriveEligibleLeaderRecords(image, records, context)], response);
+        return new Decision(
+            request.ValidateOnly ? [] : [.. records, .. DeriveEligibleLeaderRecords(image, records, context)],
+            response);
     }
 
     /// <summary>The additional records for enabling or disabling eligible leader replicas.</summary>
-    private static IEnumerable<IMessage> DeriveEligibleLeaderRecords(MetadataImage image, List<IMessage> records, ControllerContext context)
+    private static IEnumerable<IMessage> DeriveEligibleLeaderRecords(
+        MetadataImage image, List<IMessage> records, ControllerContext context)
     {
         var updated = image.With(records);
         return (Features.KeepsEligibleLeaders(image), Features.KeepsEligibleLeaders(updated)) switch
@@ -117,17 +146,25 @@ public static class UpdateFeaturesDecision
     }
 
     /// <summary>
-    /// Sets one min.insync.replicas for all brokers and removes those of single brokers. The controller relies on leaders committing nothing below
-    /// that number, so both must use the same.
+    /// Sets one min.insync.replicas for all brokers and removes those of single brokers. The controller relies on
+    /// leaders committing nothing below that number, so both must use the same.
     /// </summary>
     private static IEnumerable<IMessage> UnifyMinInSyncReplicas(MetadataImage image, ControllerContext context)
     {
         const string setting = InternalTopics.MinInSyncReplicas;
         foreach (var (resource, settings) in image.Configs.OrderBy(config => config.Key.Name, StringComparer.Ordinal))
         {
-            if (resource.Type == ConfigResourceType.Broker && resource != ConfigResource.AllBrokers && settings.ContainsKey(setting))
+            if (resource.Type == ConfigResourceType.Broker
+                && resource != ConfigResource.AllBrokers
+                && settings.ContainsKey(setting))
             {
-                yield return new ConfigRecord { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Name = setting, Value = null };
+                yield return new ConfigRecord
+                {
+                    ResourceType = (sbyte)resource.Type,
+                    ResourceName = resource.Name,
+                    Name = setting,
+                    Value = null,
+                };
             }
         }
 
@@ -156,7 +193,8 @@ public static class UpdateFeaturesDecision
             return $"{type} is no type of upgrade.";
         }
 
-        if (Features.Supported.Append(Features.Quorum).FirstOrDefault(feature => feature.Name == update.Feature) is not { } feature)
+        if (Features.Supported.Append(Features.Quorum).FirstOrDefault(feature => feature.Name == update.Feature)
+            is not { } feature)
         {
             return "this version does not know it.";
         }
@@ -166,7 +204,9 @@ public static class UpdateFeaturesDecision
             return $"this version knows the levels {feature.Min} to {feature.Max}.";
         }
 
-        if (feature != Features.Quorum && image.Brokers.Values.FirstOrDefault(broker => !SupportsFeatureLevel(broker, feature.Name, level)) is { } unable)
+        if (feature != Features.Quorum
+            && image.Brokers.Values.FirstOrDefault(broker => !SupportsFeatureLevel(broker, feature.Name, level))
+                is { } unable)
         {
             return $"broker {unable.Id} does not know it.";
         }
@@ -181,11 +221,12 @@ public static class UpdateFeaturesDecision
     }
 
     private static bool SupportsFeatureLevel(BrokerRegistration broker, string name, short level) =>
-        level == 0 || broker.Features.Any(feature => feature.Name == name && feature.Min <= level && level <= feature.Max);
+        level == 0
+        || broker.Features.Any(feature => feature.Name == name && feature.Min <= level && level <= feature.Max);
 
     /// <remarks>
-    /// As in Kafka, metadata.version cannot be lowered, because levels below 30 cannot hold the metadata of level 30. Neither can kraft.version,
-    /// because voters have directory ids.
+    /// As in Kafka, metadata.version cannot be lowered, because levels below 30 cannot hold the metadata of level 30.
+    /// Neither can kraft.version, because voters have directory ids.
     /// </remarks>
     private static string? CheckDowngrade(Feature feature, sbyte type)
     {

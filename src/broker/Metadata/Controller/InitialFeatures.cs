@@ -4,7 +4,9 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Chooses the feature levels of a new cluster, as <c>kafka-storage format</c> does with a release and single levels.</summary>
+/// <summary>
+/// Chooses the feature levels of a new cluster, as <c>kafka-storage format</c> does with a release and single levels.
+/// </summary>
 public static class InitialFeatures
 {
     private const short FirstLevel = 7;
@@ -15,11 +17,16 @@ public static class InitialFeatures
     /// <summary>Kafka's names for the levels of metadata.version, from <see cref="FirstLevel"/> on.</summary>
     private static readonly string[] Releases =
     [
-        "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4",
-        "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0",
+        "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1",
+        "3.7-IV2", "3.7-IV3", "3.7-IV4",
+        "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1",
+        "4.3-IV0",
     ];
 
-    /// <summary>The metadata.version from which Kafka founds clusters with each feature at its highest level. Below it, the level is 0.</summary>
+    /// <summary>
+    /// The metadata.version from which Kafka founds clusters with each feature at its highest level. Below it, the
+    /// level is 0.
+    /// </summary>
     private static readonly Dictionary<string, short> Since = new()
     {
         [Features.GroupVersionName] = 22,
@@ -32,7 +39,9 @@ public static class InitialFeatures
     /// <param name="release">Such as <c>4.1</c>, <c>4.1.2</c> or <c>4.1-IV0</c>; null for the latest.</param>
     /// <param name="features">A list of <c>NAME=LEVEL</c>, which win over the release.</param>
     /// <returns>The level of each of <see cref="Features.Supported"/>.</returns>
-    /// <exception cref="FormatException">A release, a feature or a level is unknown, or the levels do not go together.</exception>
+    /// <exception cref="FormatException">
+    /// A release, a feature or a level is unknown, or the levels do not go together.
+    /// </exception>
     public static ImmutableSortedDictionary<string, short> Choose(string? release, string features)
     {
         var version = release is null ? Features.MetadataVersion : ParseReleaseLevel(release);
@@ -51,7 +60,8 @@ public static class InitialFeatures
 
         if (levels[Features.EligibleLeadersName] > 0 && version < EligibleLeadersNeed)
         {
-            throw new FormatException($"{Features.EligibleLeadersName}=1 needs the release {Releases[EligibleLeadersNeed - FirstLevel]} or later.");
+            throw new FormatException(
+                $"{Features.EligibleLeadersName}=1 needs the release {Releases[EligibleLeadersNeed - FirstLevel]} or later.");
         }
 
         return levels;
@@ -70,7 +80,8 @@ public static class InitialFeatures
     private static short ParseReleaseLevel(string release)
     {
         var minor = string.Join('.', release.Split('.').Take(2));
-        var index = Array.FindLastIndex(Releases, item => item == release || item.StartsWith(minor + "-", StringComparison.Ordinal));
+        var index = Array.FindLastIndex(
+            Releases, item => item == release || item.StartsWith(minor + "-", StringComparison.Ordinal));
         if (index < 0)
         {
             throw new FormatException($"'{release}' is no release from {Releases[0]} to {Releases[^1]}.");
@@ -95,7 +106,8 @@ public static class InitialFeatures
         // Voters always have directory ids here, so the quorum's feature has only its highest level.
         var known = Features.Supported.Append(Features.Quorum with { Min = Features.Quorum.Max }).ToList();
         var feature = known.Find(feature => feature.Name == name)
-            ?? throw new FormatException($"'{name}' is none of the features {string.Join(", ", known.Select(feature => feature.Name))}.");
+            ?? throw new FormatException(
+                $"'{name}' is none of the features {string.Join(", ", known.Select(feature => feature.Name))}.");
         if (level < feature.Min || level > feature.Max)
         {
             throw new FormatException($"{name} takes the levels {feature.Min} to {feature.Max}, not {level}.");

@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Creates the configured first user in a cluster without users, so that an operator can log in and add the others.</summary>
+/// <summary>
+/// Creates the configured first user in a cluster without users, so that an operator can log in and add the others.
+/// </summary>
 internal static class InitialUsers
 {
     public static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)

@@ -10,7 +10,8 @@ using Milena.Settings;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Adds the missing replicas to internal topics when brokers join. These topics are created with no more replicas than there are brokers.
+/// Adds the missing replicas to internal topics when brokers join. These topics are created with no more replicas than
+/// there are brokers.
 /// </summary>
 public static class InternalTopics
 {
@@ -26,12 +27,15 @@ public static class InternalTopics
         .Add(TopicNames.ShareGroupState, "share.coordinator.state.topic.replication.factor");
 
     /// <summary>
-    /// The records that are due: reassignments to more brokers and, when all partitions of a topic have grown, its min.insync.replicas.
+    /// The records that are due: reassignments to more brokers and, when all partitions of a topic have grown, its
+    /// min.insync.replicas.
     /// </summary>
     public static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
     {
         var usable = image.Brokers.Values
-            .Where(broker => !broker.Fenced && !broker.InControlledShutdown && !BalancerSettings.IsLeaving(image, broker.Id))
+            .Where(
+                broker =>
+                    !broker.Fenced && !broker.InControlledShutdown && !BalancerSettings.IsLeaving(image, broker.Id))
             .ToList();
         var records = new List<IMessage>();
         foreach (var (name, setting) in FactorSettings.Concat(
@@ -47,13 +51,18 @@ public static class InternalTopics
     }
 
     /// <summary>
-    /// The min.insync.replicas of an internal topic with three replicas or more: its own setting if it has one, else the brokers' and at least two.
+    /// The min.insync.replicas of an internal topic with three replicas or more: its own setting if it has one, else
+    /// the brokers' and at least two.
     /// </summary>
     public static int MinInSyncOf(MetadataImage image, string topic, StaticSettings settings) => topic switch
     {
         TopicNames.TransactionState => settings.GetInt("transaction.state.log.min.isr"),
         TopicNames.ShareGroupState => settings.GetInt("share.coordinator.state.topic.min.isr"),
-        _ => Math.Max(2, int.Parse(new ConfigResolver(settings, brokerId: -1).BrokerValue(image, MinInSyncReplicas)!, CultureInfo.InvariantCulture)),
+        _ => Math.Max(
+            2,
+            int.Parse(
+                new ConfigResolver(settings, brokerId: -1).BrokerValue(image, MinInSyncReplicas)!,
+                CultureInfo.InvariantCulture)),
     };
 
     private static IEnumerable<IMessage> Reconcile(
@@ -83,7 +92,9 @@ public static class InternalTopics
             }
         }
 
-        return grown.Count == 0 && NeedsMinInSyncSetting(image, topic) ? [CreateMinInSyncRecord(topic, MinInSyncOf(image, topic.Name, context.Settings))] : grown;
+        return grown.Count == 0 && NeedsMinInSyncSetting(image, topic)
+            ? [CreateMinInSyncRecord(topic, MinInSyncOf(image, topic.Name, context.Settings))]
+            : grown;
     }
 
     private static bool NeedsMinInSyncSetting(MetadataImage image, TopicImage topic) =>
@@ -99,9 +110,11 @@ public static class InternalTopics
     };
 
     /// <summary>
-    /// The current replicas followed by new ones, preferring racks without a replica. Each partition starts its search at a different broker.
+    /// The current replicas followed by new ones, preferring racks without a replica. Each partition starts its search
+    /// at a different broker.
     /// </summary>
-    private static ImmutableArray<int> ExtendReplicaList(PartitionRegistration partition, List<BrokerRegistration> usable, int wanted, int start)
+    private static ImmutableArray<int> ExtendReplicaList(
+        PartitionRegistration partition, List<BrokerRegistration> usable, int wanted, int start)
     {
         var replicas = partition.Replicas;
         var others = Enumerable.Range(0, usable.Count).Select(step => usable[(start + step) % usable.Count])

@@ -3,10 +3,12 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Brings this node's image up to all that the controller has decided so far, for requests that an older image would serve wrongly.
+/// Brings this node's image up to all that the controller has decided so far, for requests that an older image would
+/// serve wrongly.
 /// </summary>
 /// <remarks>
-/// Safe for several threads. One request to the controller is under way at a time; callers that come meanwhile share the next one.
+/// Safe for several threads. One request to the controller is under way at a time; callers that come meanwhile share
+/// the next one.
 /// </remarks>
 public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider time)
 {
@@ -18,7 +20,9 @@ public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider ti
     private Task _running = Task.CompletedTask;
     private Task<bool>? _next;
 
-    /// <returns>Whether the image holds all decisions from before the call; false when no controller has responded in time.</returns>
+    /// <returns>
+    /// Whether the image holds all decisions from before the call; false when no controller has responded in time.
+    /// </returns>
     public Task<bool> TryAsync()
     {
         lock (_gate)
@@ -42,9 +46,10 @@ public sealed class MetadataCatchUp(ControllerClient controller, TimeProvider ti
         {
             try
             {
-                // Every response arrives only after the earlier decisions are applied here. This request changes nothing, and
-                // controllers of all versions accept it.
-                await controller.RequestAsync<CreateTopicsResponse>(new CreateTopicsRequest { ValidateOnly = true }, left);
+                // Every response arrives only after the earlier decisions are applied here. This request changes
+                // nothing, and controllers of all versions accept it.
+                await controller.RequestAsync<CreateTopicsResponse>(
+                    new CreateTopicsRequest { ValidateOnly = true }, left);
                 return true;
             }
             catch (Exception e) when (ControllerClient.IsNoResponse(e))

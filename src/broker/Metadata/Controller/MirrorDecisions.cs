@@ -6,7 +6,10 @@ using Milena.Wire;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>What operators ask of a mirror: start, change, pause, switch, return and stop. A request changes all of its topics, or none.</summary>
+/// <summary>
+/// What operators ask of a mirror: start, change, pause, switch, return and stop. A request changes all of its topics,
+/// or none.
+/// </summary>
 public static class MirrorDecisions
 {
     private const int MaxMirrors = 100;
@@ -20,9 +23,11 @@ public static class MirrorDecisions
         {
             MirrorAction.Start => StartMirror(image, mirror, request),
             _ when mirror is null => Reject(ErrorCode.ResourceNotFound, $"There is no mirror '{request.Mirror}'."),
-            MirrorAction.Change => ValidateAndStoreMirror(image, mirror with { Settings = SettingsAfter(mirror, request) }),
+            MirrorAction.Change =>
+                ValidateAndStoreMirror(image, mirror with { Settings = SettingsAfter(mirror, request) }),
             MirrorAction.Stop => StopMirror(image, mirror, deleteTopics: request.IsFinal),
-            MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return => DecideTopicAction(image, mirror, request, context),
+            MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return =>
+                DecideTopicAction(image, mirror, request, context),
             _ => MirrorSupervisorDecisions.Decide(image, mirror, request, context),
         };
         if (request.ValidateOnly || decision.Records.Count == 0)
@@ -30,8 +35,12 @@ public static class MirrorDecisions
             return decision with { Records = [] };
         }
 
-        // One append, so that no broker sees a new mirror or a switch while it still gives out the producer ids of a cluster without mirrors.
-        return decision with { Records = [.. MirrorIdentities.ReserveSlot(image, [request.SourceClusterId], context), .. decision.Records] };
+        // One append, so that no broker sees a new mirror or a switch while it still gives out the producer ids of a
+        // cluster without mirrors.
+        return decision with
+        {
+            Records = [.. MirrorIdentities.ReserveSlot(image, [request.SourceClusterId], context), .. decision.Records],
+        };
     }
 
     /// <summary>The settings that a start or a change would give a mirror.</summary>
@@ -39,7 +48,10 @@ public static class MirrorDecisions
         (mirror?.Settings ?? new MirrorSettings(new Dictionary<string, string>()))
             .With(request.Settings.Select(setting => KeyValuePair.Create(setting.Name, setting.Value)));
 
-    /// <summary>The records that go with the deletion of topics. Their mirrors remember the names, or they would create the topics again.</summary>
+    /// <summary>
+    /// The records that go with the deletion of topics. Their mirrors remember the names, or they would create the
+    /// topics again.
+    /// </summary>
     internal static IEnumerable<IMessage> ForgetDeletedTopics(MetadataImage image, IEnumerable<Guid> deleted)
     {
         var records = new List<IMessage>();
@@ -76,12 +88,16 @@ public static class MirrorDecisions
                 return Accept([], []);
             }
 
-            return Reject(ErrorCode.DuplicateResource, $"It exists with other settings. To change them: milena mirror change {existing.Name}");
+            return Reject(
+                ErrorCode.DuplicateResource,
+                $"It exists with other settings. To change them: milena mirror change {existing.Name}");
         }
 
         if (request.Mirror.Length > MaxNameLength || !TopicNames.IsValid(request.Mirror))
         {
-            return Reject(ErrorCode.InvalidRequest, $"A mirror's name has 1 to {MaxNameLength} letters, digits, '.', '_' and '-'.");
+            return Reject(
+                ErrorCode.InvalidRequest,
+                $"A mirror's name has 1 to {MaxNameLength} letters, digits, '.', '_' and '-'.");
         }
 
         if (image.FindBrokerWithout(MirrorsImage.Feature) is { } earlier)
@@ -97,7 +113,8 @@ public static class MirrorDecisions
             return Reject(ErrorCode.PolicyViolation, $"A cluster may have {MaxMirrors} mirrors.");
         }
 
-        return ValidateAndStoreMirror(image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
+        return ValidateAndStoreMirror(
+            image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
     }
 
     private static Decision ValidateAndStoreMirror(MetadataImage image, MirrorImage mirror)
@@ -141,7 +158,8 @@ public static class MirrorDecisions
 
         return Accept(
             [
-                .. following.Where(topic => image.FindTopic(topic.Id) is not null).Select(topic => new RemoveTopicRecord { TopicId = topic.Id }),
+                .. following.Where(topic => image.FindTopic(topic.Id) is not null)
+                    .Select(topic => new RemoveTopicRecord { TopicId = topic.Id }),
                 .. topics.SelectMany(topic => MirrorRecords.Remove(image, topic)),
                 .. following.SelectMany(topic => MirrorRecords.RemoveEpochs(image, topic.Id)),
                 .. MirrorRecords.Remove(image, mirror),
@@ -149,14 +167,19 @@ public static class MirrorDecisions
             following);
     }
 
-    private static Decision DecideTopicAction(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
+    private static Decision DecideTopicAction(
+        MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
     {
         var action = (MirrorAction)request.Action;
         var all = image.Mirrors.TopicsOf(mirror.Name).ToDictionary(topic => topic.Name);
         var names = request.Topics.Select(topic => topic.Name).Distinct().ToList();
-        if (names.Find(name => !all.ContainsKey(name) && !(action == MirrorAction.Resume && mirror.Deleted.Contains(name))) is { } unknown)
+        if (names.Find(
+            name => !all.ContainsKey(name)
+                && !(action == MirrorAction.Resume && mirror.Deleted.Contains(name))) is { } unknown)
         {
-            return Reject(ErrorCode.ResourceNotFound, $"It has no topic '{unknown}'. To see its topics: milena mirror status {mirror.Name}");
+            return Reject(
+                ErrorCode.ResourceNotFound,
+                $"It has no topic '{unknown}'. To see its topics: milena mirror status {mirror.Name}");
         }
 
         var topics = names.Where(all.ContainsKey).Select(name => all[name]).ToList();
@@ -164,17 +187,22 @@ public static class MirrorDecisions
         {
             MirrorAction.Switch => StartCutover(image, topics, request, context),
             MirrorAction.Return => AdvanceFailback(image, topics, finish: request.IsFinal, context),
-            _ when names.Count == 0 => Accept(MirrorRecords.Write(image, mirror with { IsPaused = action == MirrorAction.Pause }), []),
-            MirrorAction.Pause => Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic, isPaused: true)), topics),
-            _ when mirror.IsPaused => Reject(ErrorCode.InvalidRequest, $"All of it is paused. Resume it first: milena mirror resume {mirror.Name}"),
+            _ when names.Count == 0 =>
+                Accept(MirrorRecords.Write(image, mirror with { IsPaused = action == MirrorAction.Pause }), []),
+            MirrorAction.Pause =>
+                Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic, isPaused: true)), topics),
+            _ when mirror.IsPaused => Reject(
+                ErrorCode.InvalidRequest, $"All of it is paused. Resume it first: milena mirror resume {mirror.Name}"),
             _ => Accept(
-                topics.Where(topic => topic.IsPaused).SelectMany(topic => MirrorRecords.Write(image, topic with { Note = null }, isPaused: false))
+                topics.Where(topic => topic.IsPaused)
+                    .SelectMany(topic => MirrorRecords.Write(image, topic with { Note = null }, isPaused: false))
                     .Concat(MirrorRecords.Write(image, mirror with { Deleted = mirror.Deleted.Except(names) })),
                 topics),
         };
     }
 
-    private static Decision StartCutover(MetadataImage image, List<MirroredTopic> topics, AlterMirrorRequest request, ControllerContext context)
+    private static Decision StartCutover(
+        MetadataImage image, List<MirroredTopic> topics, AlterMirrorRequest request, ControllerContext context)
     {
         var isForced = request.IsFinal;
         var states = topics.ToLookup(topic => topic.State);
@@ -221,18 +249,24 @@ public static class MirrorDecisions
         return null;
     }
 
-    private static Decision AdvanceFailback(MetadataImage image, List<MirroredTopic> topics, bool finish, ControllerContext context)
+    private static Decision AdvanceFailback(
+        MetadataImage image, List<MirroredTopic> topics, bool finish, ControllerContext context)
     {
         var state = finish ? MirrorState.HandingBack : MirrorState.Returning;
         if (topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } others)
         {
-            return Reject(ErrorCode.InvalidRequest, $"{DescribeTopicsAsSubject(others)} not cut over, and still the source's.");
+            return Reject(
+                ErrorCode.InvalidRequest, $"{DescribeTopicsAsSubject(others)} not cut over, and still the source's.");
         }
 
         return Accept(
-            topics.Where(topic => topic.State != state).SelectMany(topic => MirrorRecords.Write(image, TransitionTopic(topic, state, context))), topics);
+            topics.Where(topic => topic.State != state)
+                .SelectMany(topic => MirrorRecords.Write(image, TransitionTopic(topic, state, context))),
+            topics);
     }
 
     private static string DescribeTopicsAsSubject(List<MirroredTopic> topics) =>
-        topics.Count == 1 ? $"The topic '{topics[0].Name}' is" : $"'{topics[0].Name}' and {topics.Count - 1} more of the topics are";
+        topics.Count == 1
+            ? $"The topic '{topics[0].Name}' is"
+            : $"'{topics[0].Name}' and {topics.Count - 1} more of the topics are";
 }

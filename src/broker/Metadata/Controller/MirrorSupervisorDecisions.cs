@@ -9,13 +9,19 @@ using static Milena.Metadata.Controller.MirrorDecisions;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>What the supervisor of a mirror asks for: new topics and partitions, and the steps from one state to the next.</summary>
-/// <remarks>Two supervisors may overlap for a moment, so each change of a topic names the id and the epoch that its supervisor has seen.</remarks>
+/// <summary>
+/// What the supervisor of a mirror asks for: new topics and partitions, and the steps from one state to the next.
+/// </summary>
+/// <remarks>
+/// Two supervisors may overlap for a moment, so each change of a topic names the id and the epoch that its supervisor
+/// has seen.
+/// </remarks>
 internal static class MirrorSupervisorDecisions
 {
     private const int MaxMarkLength = 32_000;
 
-    public static Decision Decide(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
+    public static Decision Decide(
+        MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
     {
         if (request.SourceClusterId != mirror.SourceClusterId)
         {
@@ -25,7 +31,9 @@ internal static class MirrorSupervisorDecisions
         // A record that cannot be written would stop the controller.
         if (request.Settings.Select(mark => (mark.Name, mark.Value))
             .Concat(request.Topics.SelectMany(topic => topic.Values).Select(value => (value.Name, value.Value)))
-            .Any(entry => Math.Max(Encoding.UTF8.GetByteCount(entry.Name), Encoding.UTF8.GetByteCount(entry.Value ?? "")) > MaxMarkLength))
+            .Any(entry => Math.Max(
+                Encoding.UTF8.GetByteCount(entry.Name), Encoding.UTF8.GetByteCount(entry.Value ?? ""))
+                > MaxMarkLength))
         {
             return Reject(ErrorCode.InvalidRequest, $"A name or a value has more than {MaxMarkLength} bytes.");
         }
@@ -38,7 +46,9 @@ internal static class MirrorSupervisorDecisions
         var topics = new List<(MirroredTopic Stored, AlterMirrorRequest.AlteredTopic Wanted)>();
         foreach (var wanted in request.Topics)
         {
-            if (image.Mirrors.Find(wanted.TopicId) is not { } stored || stored.Mirror != mirror.Name || stored.Epoch != wanted.Epoch)
+            if (image.Mirrors.Find(wanted.TopicId) is not { } stored
+                || stored.Mirror != mirror.Name
+                || stored.Epoch != wanted.Epoch)
             {
                 return Reject(ErrorCode.InvalidUpdateVersion, $"The state of '{wanted.Name}' has changed meanwhile.");
             }
@@ -56,22 +66,29 @@ internal static class MirrorSupervisorDecisions
                 []),
             MirrorAction.Halt => Accept(
                 topics.SelectMany(topic =>
-                    MirrorRecords.Write(image, topic.Stored with { Note = ErrorText.Clip(topic.Wanted.Note) }, isPaused: true)), []),
+                    MirrorRecords.Write(
+                        image, topic.Stored with { Note = ErrorText.Clip(topic.Wanted.Note) }, isPaused: true)), []),
             _ => Reject(ErrorCode.InvalidRequest, $"{request.Action} is no action on a mirror."),
         };
     }
 
-    /// <summary>A topic and its place in the mirror are one append, so that no client can write to it in between.</summary>
-    private static Decision AddMirroredTopics(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
+    /// <summary>
+    /// A topic and its place in the mirror are one append, so that no client can write to it in between.
+    /// </summary>
+    private static Decision AddMirroredTopics(
+        MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
     {
-        if (request.Topics.Find(topic => mirror.Deleted.Contains(topic.Name) || !mirror.Settings.TakesTopic(topic.Name)) is { } unwanted)
+        if (request.Topics.Find(
+            topic => mirror.Deleted.Contains(topic.Name) || !mirror.Settings.TakesTopic(topic.Name)) is { } unwanted)
         {
             return Reject(ErrorCode.InvalidRequest, $"The mirror no longer takes '{unwanted.Name}'.");
         }
 
         if (request.Topics.Find(topic => context.ServiceTopics.Contains(topic.Name)) is { } reserved)
         {
-            return Reject(ErrorCode.InvalidTopicException, $"A service of this cluster keeps its own state in '{reserved.Name}'.");
+            return Reject(
+                ErrorCode.InvalidTopicException,
+                $"A service of this cluster keeps its own state in '{reserved.Name}'.");
         }
 
         var brokers = image.Brokers.Values.Count(broker => !broker.IsCordoned);
@@ -81,10 +98,17 @@ internal static class MirrorSupervisorDecisions
             {
                 Name = topic.Name,
                 NumPartitions = topic.Partitions,
-                ReplicationFactor = (short)Math.Max(context.DefaultReplicationFactor, Math.Min(topic.Replicas, brokers)),
+                ReplicationFactor = (short)Math.Max(
+                    context.DefaultReplicationFactor, Math.Min(topic.Replicas, brokers)),
                 // The supervisor finds out afterwards which settings are missing, and reports them.
-                Configs = [.. topic.Values.Where(setting => TopicSettingRules.Check(setting.Name, setting.Value) is null)
-                    .Select(setting => new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Name, Value = setting.Value })],
+                Configs = [.. topic.Values.Where(
+                    setting => TopicSettingRules.Check(setting.Name, setting.Value) is null)
+                    .Select(
+                        setting => new CreateTopicsRequest.CreatableTopicConfig
+                        {
+                            Name = setting.Name,
+                            Value = setting.Value,
+                        })],
             }),
         };
         var created = CreateTopicsDecision.Decide(image, creation, context);
@@ -95,7 +119,9 @@ internal static class MirrorSupervisorDecisions
         }
 
         var topics = results.Zip(request.Topics, (result, wanted) =>
-            new MirroredTopic(result.TopicId, mirror.Name, wanted.TopicId, MirrorState.Following, Epoch: 0, IsForced: false, IsPaused: false)
+            new MirroredTopic(
+                result.TopicId, mirror.Name, wanted.TopicId, MirrorState.Following, Epoch: 0, IsForced: false,
+                IsPaused: false)
             {
                 Name = result.Name,
                 Since = context.Time.GetUtcNow(),
@@ -117,11 +143,17 @@ internal static class MirrorSupervisorDecisions
             new CreatePartitionsRequest
             {
                 Topics = request.Topics.ConvertAll(
-                    topic => new CreatePartitionsRequest.CreatePartitionsTopic { Name = topic.Name, Count = topic.Partitions, Assignments = null }),
+                    topic => new CreatePartitionsRequest.CreatePartitionsTopic
+                    {
+                        Name = topic.Name,
+                        Count = topic.Partitions,
+                        Assignments = null,
+                    }),
             },
             context,
             isOfMirror: true);
-        if (((CreatePartitionsResponse)grown.Response).Results.Find(result => result.ErrorCode != ErrorCode.None) is { } rejected)
+        if (((CreatePartitionsResponse)grown.Response).Results.Find(result => result.ErrorCode != ErrorCode.None)
+            is { } rejected)
         {
             return Reject(rejected.ErrorCode, rejected.ErrorMessage ?? "");
         }
@@ -130,20 +162,25 @@ internal static class MirrorSupervisorDecisions
     }
 
     private static Decision ChangeTopicStates(
-        MetadataImage image, List<(MirroredTopic Stored, AlterMirrorRequest.AlteredTopic Wanted)> topics, MirrorState to, ControllerContext context)
+        MetadataImage image,
+        List<(MirroredTopic Stored, AlterMirrorRequest.AlteredTopic Wanted)> topics,
+        MirrorState to,
+        ControllerContext context)
     {
         var records = new List<IMessage>();
         foreach (var (stored, wanted) in topics)
         {
             if (!IsLegalTransition(stored, to))
             {
-                return Reject(ErrorCode.InvalidRequest, $"The topic '{stored.Name}' cannot go from {stored.State} to {to}.");
+                return Reject(
+                    ErrorCode.InvalidRequest, $"The topic '{stored.Name}' cannot go from {stored.State} to {to}.");
             }
 
             var isSwitch = stored.State == MirrorState.Sealing && to == MirrorState.Switched;
             if (isSwitch && wanted.SwitchOffsets.Count != image.FindTopic(stored.Id)?.Partitions.Length)
             {
-                return Reject(ErrorCode.InvalidUpdateVersion, $"The topic '{stored.Name}' has got partitions meanwhile.");
+                return Reject(
+                    ErrorCode.InvalidUpdateVersion, $"The topic '{stored.Name}' has got partitions meanwhile.");
             }
 
             var moved = TransitionTopic(stored, to, context) with
@@ -189,14 +226,17 @@ internal static class MirrorSupervisorDecisions
         _ => false,
     };
 
-    private static IEnumerable<IMessage> UpdateTopicMarks(MetadataImage image, MirroredTopic topic, AlterMirrorRequest.AlteredTopic wanted)
+    private static IEnumerable<IMessage> UpdateTopicMarks(
+        MetadataImage image, MirroredTopic topic, AlterMirrorRequest.AlteredTopic wanted)
     {
         var marked = topic with
         {
             Marks = wanted.Values.Aggregate(
-                topic.Marks, (marks, mark) => mark.Value is null ? marks.Remove(mark.Name) : marks.SetItem(mark.Name, mark.Value)),
+                topic.Marks,
+                (marks, mark) => mark.Value is null ? marks.Remove(mark.Name) : marks.SetItem(mark.Name, mark.Value)),
         };
         var follows = marked.State is MirrorState.Following or MirrorState.CatchingUp;
-        return MirrorRecords.Write(image, marked).Concat(follows ? MirrorIdentities.RaiseLeaderEpochs(image, marked) : []);
+        return MirrorRecords.Write(image, marked)
+            .Concat(follows ? MirrorIdentities.RaiseLeaderEpochs(image, marked) : []);
     }
 }

@@ -5,8 +5,8 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Keeps users, access rules and quotas out of the metadata log while a broker runs a version that cannot read them. That broker
-/// would stop and could not start again.
+/// Keeps users, access rules and quotas out of the metadata log while a broker runs a version that cannot read them.
+/// That broker would stop and could not start again.
 /// </summary>
 /// <remarks>Such brokers exist during a rolling upgrade. Absent brokers count too, because they will return.</remarks>
 public static class MixedVersionGuard
@@ -15,7 +15,8 @@ public static class MixedVersionGuard
     public static Decision? Reject(MetadataImage image, IRequestMessage request)
     {
         var writesAccessRecords =
-            request is AlterUserScramCredentialsRequest or CreateAclsRequest or DeleteAclsRequest or AlterClientQuotasRequest;
+            request is AlterUserScramCredentialsRequest or CreateAclsRequest or DeleteAclsRequest
+                or AlterClientQuotasRequest;
         if (!writesAccessRecords || Find(image) is not { } broker)
         {
             return null;
@@ -26,14 +27,18 @@ public static class MixedVersionGuard
         return Decision.Reject(CreateRejection(request, reason));
     }
 
-    /// <summary>Finds a broker that cannot read these records. All versions that can also register <see cref="Features.ShareVersionName"/>.</summary>
+    /// <summary>
+    /// Finds a broker that cannot read these records. All versions that can also register
+    /// <see cref="Features.ShareVersionName"/>.
+    /// </summary>
     public static BrokerRegistration? Find(MetadataImage image) => image.FindBrokerWithout(Features.ShareVersionName);
 
     private static IResponseMessage CreateRejection(IRequestMessage request, string reason) => request switch
     {
         AlterUserScramCredentialsRequest alter => new AlterUserScramCredentialsResponse
         {
-            Results = [.. alter.Upsertions.Select(upsertion => upsertion.Name).Concat(alter.Deletions.Select(deletion => deletion.Name))
+            Results = [.. alter.Upsertions.Select(upsertion => upsertion.Name)
+                .Concat(alter.Deletions.Select(deletion => deletion.Name))
                 .Distinct(StringComparer.Ordinal)
                 .Select(user => new AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult
                 {
@@ -45,12 +50,20 @@ public static class MixedVersionGuard
         CreateAclsRequest create => new CreateAclsResponse
         {
             Results = create.Creations.ConvertAll(
-                _ => new CreateAclsResponse.AclCreationResult { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = reason })
+                _ => new CreateAclsResponse.AclCreationResult
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = reason,
+                })
         },
         DeleteAclsRequest delete => new DeleteAclsResponse
         {
             FilterResults = delete.Filters.ConvertAll(
-                _ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = reason })
+                _ => new DeleteAclsResponse.DeleteAclsFilterResult
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = reason,
+                })
         },
         AlterClientQuotasRequest alter => new AlterClientQuotasResponse
         {
@@ -59,7 +72,11 @@ public static class MixedVersionGuard
                 ErrorCode = ErrorCode.UnsupportedVersion,
                 ErrorMessage = reason,
                 Entity = entry.Entity.ConvertAll(
-                    part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+                    part => new AlterClientQuotasResponse.EntityData
+                    {
+                        EntityType = part.EntityType,
+                        EntityName = part.EntityName,
+                    }),
             }),
         },
         _ => throw new ArgumentException($"{request.GetType().Name} is open to all versions."),

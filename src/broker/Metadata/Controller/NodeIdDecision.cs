@@ -5,10 +5,14 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Gives an id to a new node that has none. A directory gets the same id whenever it asks, and no other directory ever gets it.</summary>
+/// <summary>
+/// Gives an id to a new node that has none. A directory gets the same id whenever it asks, and no other directory ever
+/// gets it.
+/// </summary>
 /// <remarks>
-/// The request is a registration without a broker id and a cluster id, which a controller of an earlier version refuses. The response's epoch is the
-/// id. Given ids are stored as the settings of a resource that no request can name, because nodes of all versions can read such records.
+/// The request is a registration without a broker id and a cluster id, which a controller of an earlier version
+/// refuses. The response's epoch is the id. Given ids are stored as the settings of a resource that no request can
+/// name, because nodes of all versions can read such records.
 /// </remarks>
 public static class NodeIdDecision
 {
@@ -21,7 +25,8 @@ public static class NodeIdDecision
     private static readonly ConfigResource Given = new(ConfigResourceType.Broker, "given-ids");
 
     /// <param name="directoryId">The id of the directory of the node's metadata log.</param>
-    public static BrokerRegistrationRequest Request(Guid directoryId) => new() { BrokerId = NoId, ClusterId = "", IncarnationId = directoryId };
+    public static BrokerRegistrationRequest Request(Guid directoryId) =>
+        new() { BrokerId = NoId, ClusterId = "", IncarnationId = directoryId };
 
     public static Decision Decide(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context)
     {
@@ -29,7 +34,8 @@ public static class NodeIdDecision
         var directory = Uuid.ToText(request.IncarnationId);
         if (given.TryGetValue(directory, out var known))
         {
-            return new Decision([], new BrokerRegistrationResponse { BrokerEpoch = int.Parse(known, CultureInfo.InvariantCulture) });
+            return new Decision(
+                [], new BrokerRegistrationResponse { BrokerEpoch = int.Parse(known, CultureInfo.InvariantCulture) });
         }
 
         // Partitions still name a broker that was unregistered.
@@ -37,7 +43,8 @@ public static class NodeIdDecision
         [
             .. given.Values.Select(value => int.Parse(value, CultureInfo.InvariantCulture)),
             .. image.Brokers.Keys,
-            .. image.TopicsById.Values.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Replicas),
+            .. image.TopicsById.Values.SelectMany(topic => topic.Partitions)
+                .SelectMany(partition => partition.Replicas),
         ];
         var id = FirstId;
         while (taken.Contains(id) || context.IsVoter(id))

@@ -9,14 +9,18 @@ namespace Milena.Metadata.Controller;
 /// <summary>Assigns brokers to a new partition, automatically or as the request says, and builds its record.</summary>
 public static class PartitionAssignment
 {
-    /// <summary>A bound on one request: beyond it the records would not fit one atomic append of the metadata log.</summary>
+    /// <summary>
+    /// A bound on one request: beyond it the records would not fit one atomic append of the metadata log.
+    /// </summary>
     public const int MaxNewPartitions = 10_000;
 
     /// <summary>
-    /// Whether the controller may place new replicas on the broker: it is active, is not leaving, and has a log directory that is not cordoned.
+    /// Whether the controller may place new replicas on the broker: it is active, is not leaving, and has a log
+    /// directory that is not cordoned.
     /// </summary>
     public static bool AcceptsReplicas(MetadataImage image, BrokerRegistration broker) =>
-        broker is { Fenced: false, InControlledShutdown: false, IsCordoned: false } && !BalancerSettings.IsLeaving(image, broker.Id);
+        broker is { Fenced: false, InControlledShutdown: false, IsCordoned: false }
+        && !BalancerSettings.IsLeaving(image, broker.Id);
 
     /// <param name="partitions">The number of partitions that this topic asks for.</param>
     /// <param name="before">The number of partitions that earlier topics of the request received.</param>
@@ -31,7 +35,11 @@ public static class PartitionAssignment
     }
 
     public static (ErrorCode Error, string Message) PlaceNew(
-        MetadataImage image, int partitions, int replicationFactor, ControllerContext context, out ImmutableArray<ImmutableArray<int>> assignment)
+        MetadataImage image,
+        int partitions,
+        int replicationFactor,
+        ControllerContext context,
+        out ImmutableArray<ImmutableArray<int>> assignment)
     {
         assignment = [];
         var usable = image.Brokers.Values.Where(broker => AcceptsReplicas(image, broker)).ToList();
@@ -47,7 +55,9 @@ public static class PartitionAssignment
     }
 
     public static (ErrorCode Error, string Message) TakeManual(
-        MetadataImage image, List<CreateTopicsRequest.CreatableReplicaAssignment> manual, out ImmutableArray<ImmutableArray<int>> assignment)
+        MetadataImage image,
+        List<CreateTopicsRequest.CreatableReplicaAssignment> manual,
+        out ImmutableArray<ImmutableArray<int>> assignment)
     {
         assignment = [];
         var byIndex = manual.OrderBy(partition => partition.PartitionIndex).ToList();
@@ -65,13 +75,17 @@ public static class PartitionAssignment
             }
         }
 
-        return TakeManual(image, [.. byIndex.Select(partition => partition.BrokerIds)], byIndex[0].BrokerIds.Count, out assignment);
+        return TakeManual(
+            image, [.. byIndex.Select(partition => partition.BrokerIds)], byIndex[0].BrokerIds.Count, out assignment);
     }
 
     /// <param name="replicationFactor">The number of replicas that every partition of the topic has.</param>
     /// <param name="held">The brokers that hold the partition already, which may stay though they are cordoned.</param>
     public static (ErrorCode Error, string Message) TakeManual(
-        MetadataImage image, IReadOnlyList<List<int>> manual, int replicationFactor, out ImmutableArray<ImmutableArray<int>> assignment,
+        MetadataImage image,
+        IReadOnlyList<List<int>> manual,
+        int replicationFactor,
+        out ImmutableArray<ImmutableArray<int>> assignment,
         ImmutableArray<int> held = default)
     {
         assignment = [];
@@ -79,7 +93,8 @@ public static class PartitionAssignment
         {
             if (replicas.Count == 0)
             {
-                return (ErrorCode.InvalidReplicaAssignment, "The assignment gives a partition no replicas. Name at least one broker.");
+                return (ErrorCode.InvalidReplicaAssignment,
+                    "The assignment gives a partition no replicas. Name at least one broker.");
             }
 
             if (replicas.Distinct().Count() != replicas.Count)
@@ -95,14 +110,16 @@ public static class PartitionAssignment
                     $"The assignment names broker {replicas[unknown]}, which is not registered.");
             }
 
-            var cordoned = replicas.FindIndex(id => image.Brokers[id].IsCordoned && (held.IsDefault || !held.Contains(id)));
+            var cordoned = replicas.FindIndex(
+                id => image.Brokers[id].IsCordoned && (held.IsDefault || !held.Contains(id)));
             if (cordoned >= 0)
             {
                 return (ErrorCode.InvalidReplicaAssignment,
                     $"The assignment names broker {replicas[cordoned]}, and none of its log directories takes new replicas.");
             }
 
-            if (held.IsDefault && !replicas.Exists(id => image.Brokers[id] is { Fenced: false, InControlledShutdown: false }))
+            if (held.IsDefault
+                && !replicas.Exists(id => image.Brokers[id] is { Fenced: false, InControlledShutdown: false }))
             {
                 // Only replicas on active brokers begin in sync. Without one, the partition would never get a leader.
                 return (ErrorCode.InvalidReplicaAssignment,
@@ -120,10 +137,16 @@ public static class PartitionAssignment
         return (ErrorCode.None, "");
     }
 
-    /// <summary>The record of a partition that starts empty: all unfenced replicas are in sync, the first of them leads.</summary>
-    public static PartitionRecord NewPartition(MetadataImage image, Guid topicId, int index, ImmutableArray<int> replicas)
+    /// <summary>
+    /// The record of a partition that starts empty: all unfenced replicas are in sync, the first of them leads.
+    /// </summary>
+    public static PartitionRecord NewPartition(
+        MetadataImage image, Guid topicId, int index, ImmutableArray<int> replicas)
     {
-        var inSync = replicas.Where(id => image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced && !broker.InControlledShutdown).ToList();
+        var inSync = replicas.Where(
+            id => image.Brokers.TryGetValue(id, out var broker)
+                && !broker.Fenced
+                && !broker.InControlledShutdown).ToList();
         return new PartitionRecord
         {
             PartitionId = index,
@@ -133,7 +156,10 @@ public static class PartitionAssignment
             Leader = inSync.Count == 0 ? PartitionRegistration.NoLeader : inSync[0],
             LeaderEpoch = 0,
             PartitionEpoch = 0,
-            Directories = [.. replicas.Select(id => image.Brokers.GetValueOrDefault(id)?.OnlyDirectory ?? DirectoryIds.Unassigned)],
+            Directories =
+            [
+                .. replicas.Select(id => image.Brokers.GetValueOrDefault(id)?.OnlyDirectory ?? DirectoryIds.Unassigned),
+            ],
         };
     }
 }

@@ -4,42 +4,60 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Computes the ISR, the eligible leader replicas and the leader of partitions when brokers join, leave or hand over leadership.</summary>
-/// <param name="mayLead">Whether a broker may lead after this decision: it is registered, unfenced and not shutting down.</param>
+/// <summary>
+/// Computes the ISR, the eligible leader replicas and the leader of partitions when brokers join, leave or hand over
+/// leadership.
+/// </summary>
+/// <param name="mayLead">
+/// Whether a broker may lead after this decision: it is registered, unfenced and not shutting down.
+/// </param>
 /// <param name="mayElectUncleanly">
-/// Whether a topic, by name, accepts a leader that may lack records rather than have none (<c>unclean.leader.election.enable</c>).
+/// Whether a topic, by name, accepts a leader that may lack records rather than have none
+/// (<c>unclean.leader.election.enable</c>).
 /// </param>
 /// <param name="eligible">Computes the eligible leader replicas.</param>
 /// <remarks>
-/// The rules are KRaft's. Without eligible leader replicas an ISR never becomes empty: its last member stays in it even while absent, because only
-/// that replica has all records. With them the ISR can become empty, and its last members are remembered as eligible.
+/// The rules are KRaft's. Without eligible leader replicas an ISR never becomes empty: its last member stays in it even
+/// while absent, because only that replica has all records. With them the ISR can become empty, and its last members
+/// are remembered as eligible.
 /// </remarks>
-internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayLead, Func<string, bool> mayElectUncleanly, EligibleLeaders eligible)
+internal sealed class PartitionChanges(
+    MetadataImage image, Func<int, bool> mayLead, Func<string, bool> mayElectUncleanly, EligibleLeaders eligible)
 {
     private const int Nobody = -1;
 
     /// <summary>
-    /// The broker has left or is leaving, with its data intact. It loses all leaderships and leaves each ISR, unless the ISR must
-    /// keep its last member.
+    /// The broker has left or is leaving, with its data intact. It loses all leaderships and leaves each ISR, unless
+    /// the ISR must keep its last member.
     /// </summary>
     public IEnumerable<IMessage> BrokerLeft(int brokerId) =>
         from entry in EnumeratePartitions()
         where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId
-        let change = ChangePartition(entry.Topic, entry.Index, entry.Partition, entry.Partition with { Isr = RemoveFromIsr(entry.Partition.Isr, brokerId) })
+        let change = ChangePartition(
+            entry.Topic,
+            entry.Index,
+            entry.Partition,
+            entry.Partition with { Isr = RemoveFromIsr(entry.Partition.Isr, brokerId) })
         where change is not null
         select change;
 
-    /// <summary>The broker may have lost records. It is eligible nowhere and leaves each ISR, unless the ISR must keep its last member.</summary>
+    /// <summary>
+    /// The broker may have lost records. It is eligible nowhere and leaves each ISR, unless the ISR must keep its last
+    /// member.
+    /// </summary>
     public IEnumerable<IMessage> BrokerLostRecords(int brokerId) =>
         from entry in EnumeratePartitions()
-        where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId || entry.Partition.EligibleLeaderReplicas.Contains(brokerId)
+        where entry.Partition.Isr.Contains(brokerId)
+            || entry.Partition.Leader == brokerId
+            || entry.Partition.EligibleLeaderReplicas.Contains(brokerId)
         let wanted = entry.Partition with { Isr = RemoveFromIsr(entry.Partition.Isr, brokerId) }
         let change = ChangePartition(entry.Topic, entry.Index, entry.Partition, wanted, mayLack: brokerId)
         where change is not null
         select change;
 
     /// <summary>
-    /// Some of the broker's log directories are offline. The replicas in them lose leadership and leave the ISR, unless it must keep its last member.
+    /// Some of the broker's log directories are offline. The replicas in them lose leadership and leave the ISR, unless
+    /// it must keep its last member.
     /// </summary>
     public IEnumerable<IMessage> DirectoriesFailed(int brokerId) =>
         from entry in EnumeratePartitions()
@@ -51,7 +69,8 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
 
     /// <summary>The directory of a broker's replica is offline.</summary>
     /// <returns>Null when nothing changes.</returns>
-    public PartitionChangeRecord? ReplicaFailed(TopicImage topic, int index, PartitionRegistration partition, int brokerId) =>
+    public PartitionChangeRecord? ReplicaFailed(
+        TopicImage topic, int index, PartitionRegistration partition, int brokerId) =>
         ChangeIsr(topic, index, partition, RemoveFromIsr(partition.Isr, brokerId));
 
     /// <summary>The broker may lead again: elects leaders for its partitions that have none.</summary>
@@ -70,35 +89,51 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         where change is not null
         select change;
 
-    /// <summary>Recomputes the eligible replicas after a setting or feature level changed. With the feature off, they refill an empty ISR.</summary>
+    /// <summary>
+    /// Recomputes the eligible replicas after a setting or feature level changed. With the feature off, they refill an
+    /// empty ISR.
+    /// </summary>
     public IEnumerable<IMessage> EligibilityChanged() =>
         from entry in EnumeratePartitions()
         where !entry.Partition.EligibleLeaderReplicas.IsEmpty || !entry.Partition.LastKnownElr.IsEmpty
-        let wanted = entry.Partition with { Isr = eligible.IsEnabled || !entry.Partition.Isr.IsEmpty ? entry.Partition.Isr : entry.Partition.Holders }
+        let wanted = entry.Partition with
+        {
+            Isr = eligible.IsEnabled || !entry.Partition.Isr.IsEmpty ? entry.Partition.Isr : entry.Partition.Holders,
+        }
         let change = ChangePartition(entry.Topic, entry.Index, entry.Partition, wanted)
         where change is not null
         select change;
 
-    /// <summary>Sets a partition's ISR and elects a leader if necessary. Completes a reassignment whose new replicas are all in sync.</summary>
+    /// <summary>
+    /// Sets a partition's ISR and elects a leader if necessary. Completes a reassignment whose new replicas are all in
+    /// sync.
+    /// </summary>
     /// <returns>Null when nothing changes.</returns>
-    public PartitionChangeRecord? ChangeIsr(TopicImage topic, int index, PartitionRegistration previous, ImmutableArray<int> isr) =>
+    public PartitionChangeRecord? ChangeIsr(
+        TopicImage topic, int index, PartitionRegistration previous, ImmutableArray<int> isr) =>
         ChangePartition(topic, index, previous, previous with { Isr = isr });
 
     /// <summary>Sets a partition's replicas, ISR or both, and elects a leader if necessary.</summary>
     /// <param name="wanted">
-    /// Differs from <paramref name="previous"/> only in the replicas (also adding and removing), the ISR and the leader recovery state.
+    /// Differs from <paramref name="previous"/> only in the replicas (also adding and removing), the ISR and the leader
+    /// recovery state.
     /// </param>
     /// <param name="mayLack">A replica that may have lost records.</param>
     /// <returns>Null when nothing changes.</returns>
-    public PartitionChangeRecord? ChangePartition(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = Nobody)
+    public PartitionChangeRecord? ChangePartition(
+        TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = Nobody)
     {
-        var withEligibleReplicas = eligible.UpdateEligibleReplicas(topic.Name, previous, Reassignment.EndIfDone(wanted), mayLack);
+        var withEligibleReplicas = eligible.UpdateEligibleReplicas(
+            topic.Name, previous, Reassignment.EndIfDone(wanted), mayLack);
         var withLeader = ElectLeader(topic, previous, withEligibleReplicas, mayLack);
         return CreateChangeRecord(topic, index, previous, withLeader);
     }
 
-    /// <summary>Keeps the leader if it can. Otherwise tries the ISR, the eligible replicas, and an unclean election.</summary>
-    private PartitionRegistration ElectLeader(TopicImage topic, PartitionRegistration previous, PartitionRegistration wanted, int mayLack)
+    /// <summary>
+    /// Keeps the leader if it can. Otherwise tries the ISR, the eligible replicas, and an unclean election.
+    /// </summary>
+    private PartitionRegistration ElectLeader(
+        TopicImage topic, PartitionRegistration previous, PartitionRegistration wanted, int mayLack)
     {
         if (wanted.Isr.Contains(previous.Leader) && MayLead(previous, previous.Leader))
         {
@@ -116,11 +151,13 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         {
             // An eligible replica holds all committed records. Later records on other replicas were never acknowledged
             // to an acks=all producer.
-            return eligible.UpdateEligibleReplicas(topic.Name, previous, wanted with { Leader = eligibleLeader, Isr = [eligibleLeader] }, mayLack);
+            return eligible.UpdateEligibleReplicas(
+                topic.Name, previous, wanted with { Leader = eligibleLeader, Isr = [eligibleLeader] }, mayLack);
         }
 
         // An unclean election loses the records that only the absent ISR members have, so the topic must allow it.
-        var uncleanLeader = FindFirstElectableReplica(previous, wanted, replica => MayLeadUncleanly(topic, wanted, replica));
+        var uncleanLeader = FindFirstElectableReplica(
+            previous, wanted, replica => MayLeadUncleanly(topic, wanted, replica));
         if (uncleanLeader == PartitionRegistration.NoLeader)
         {
             return wanted with { Leader = PartitionRegistration.NoLeader };
@@ -137,19 +174,23 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     }
 
     /// <summary>
-    /// Gives up the records of a partition whose replicas were all in log directories that their brokers no longer have. The
-    /// first replica starts empty in a working directory.
+    /// Gives up the records of a partition whose replicas were all in log directories that their brokers no longer
+    /// have. The first replica starts empty in a working directory.
     /// </summary>
     /// <returns>Null if a replica may still have records: its directory works, or its broker is absent.</returns>
     public PartitionChangeRecord? AcceptLoss(TopicImage topic, int index, PartitionRegistration previous)
     {
-        if (!previous.Replicas.All(replica => mayLead(replica) && !image.HasOnlineReplica(previous, replica) && !image.Brokers[replica].LogDirectories.IsEmpty))
+        if (!previous.Replicas.All(
+            replica => mayLead(replica)
+                && !image.HasOnlineReplica(previous, replica)
+                && !image.Brokers[replica].LogDirectories.IsEmpty))
         {
             return null;
         }
 
         var first = previous.Replicas[0];
-        var placed = previous with { Directories = previous.Directories.SetItem(0, image.Brokers[first].LogDirectories[0]) };
+        var placed =
+            previous with { Directories = previous.Directories.SetItem(0, image.Brokers[first].LogDirectories[0]) };
         var record = ChangePartition(topic, index, placed, placed with { Isr = [first] });
         record?.Directories = [.. placed.Directories];
         return record;
@@ -168,8 +209,9 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     }
 
     /// <summary>
-    /// Handles a replica whose disk is full. A leader stays in the ISR and hands over to the next in-sync replica, round-robin, because that one may
-    /// be full too. A follower leaves the ISR at once; its leader would remove it only after <c>replica.lag.time.max.ms</c>.
+    /// Handles a replica whose disk is full. A leader stays in the ISR and hands over to the next in-sync replica,
+    /// round-robin, because that one may be full too. A follower leaves the ISR at once; its leader would remove it
+    /// only after <c>replica.lag.time.max.ms</c>.
     /// </summary>
     /// <returns>Null if no other replica can take over.</returns>
     public PartitionChangeRecord? OnDiskFull(TopicImage topic, int index, PartitionRegistration previous, int replica)
@@ -185,9 +227,13 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         }
 
         var at = previous.Replicas.IndexOf(replica);
-        var next = previous.Replicas.Skip(at + 1).Concat(previous.Replicas.Take(at)).Where(other => previous.Isr.Contains(other) && MayLead(previous, other))
+        var next = previous.Replicas.Skip(at + 1)
+            .Concat(previous.Replicas.Take(at))
+            .Where(other => previous.Isr.Contains(other) && MayLead(previous, other))
             .Append(PartitionRegistration.NoLeader).First();
-        return next != PartitionRegistration.NoLeader ? CreateChangeRecord(topic, index, previous, previous with { Leader = next }) : null;
+        return next != PartitionRegistration.NoLeader
+            ? CreateChangeRecord(topic, index, previous, previous with { Leader = next })
+            : null;
     }
 
     private IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> EnumeratePartitions() =>
@@ -196,11 +242,14 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         select (topic, index, topic.Partitions[index]);
 
     /// <summary>
-    /// True if the topic allows it. Also true for the last known leader when no replica is certain to have all records: it may still have them.
+    /// True if the topic allows it. Also true for the last known leader when no replica is certain to have all records:
+    /// it may still have them.
     /// </summary>
     private bool MayLeadUncleanly(TopicImage topic, PartitionRegistration partition, int replica) =>
         mayElectUncleanly(topic.Name)
-        || (partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty && partition.LastKnownElr.Contains(replica));
+        || (partition.Isr.IsEmpty
+            && partition.EligibleLeaderReplicas.IsEmpty
+            && partition.LastKnownElr.Contains(replica));
 
     private ImmutableArray<int> RemoveFromIsr(ImmutableArray<int> isr, int brokerId)
     {
@@ -209,9 +258,11 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     }
 
     /// <summary>Whether the broker may lead and its replica's log directory is online.</summary>
-    private bool MayLead(PartitionRegistration previous, int brokerId) => mayLead(brokerId) && image.HasOnlineReplica(previous, brokerId);
+    private bool MayLead(PartitionRegistration previous, int brokerId) =>
+        mayLead(brokerId) && image.HasOnlineReplica(previous, brokerId);
 
-    private int FindFirstElectableReplica(PartitionRegistration previous, PartitionRegistration wanted, Func<int, bool> isCandidate)
+    private int FindFirstElectableReplica(
+        PartitionRegistration previous, PartitionRegistration wanted, Func<int, bool> isCandidate)
     {
         foreach (var replica in wanted.Replicas)
         {
@@ -224,7 +275,8 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         return PartitionRegistration.NoLeader;
     }
 
-    private PartitionChangeRecord? CreateChangeRecord(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted)
+    private PartitionChangeRecord? CreateChangeRecord(
+        TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted)
     {
         var record = new PartitionChangeRecord
         {
@@ -239,10 +291,12 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         };
         if (record.Replicas is { } replicas)
         {
-            record.Directories = replicas.ConvertAll(id => previous.Replicas.Contains(id) ? previous.DirectoryOf(id) : GetOnlyDirectory(id));
+            record.Directories = replicas.ConvertAll(
+                id => previous.Replicas.Contains(id) ? previous.DirectoryOf(id) : GetOnlyDirectory(id));
         }
 
-        // Setting the leader, even to the same broker, starts a new leader epoch. A removed replica must not continue in the old one.
+        // Setting the leader, even to the same broker, starts a new leader epoch. A removed replica must not continue
+        // in the old one.
         if (wanted.Leader != previous.Leader || previous.Replicas.Any(replica => !wanted.Replicas.Contains(replica)))
         {
             record.Leader = wanted.Leader;
@@ -262,7 +316,8 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         return record;
     }
 
-    private Guid GetOnlyDirectory(int brokerId) => image.Brokers.GetValueOrDefault(brokerId)?.OnlyDirectory ?? DirectoryIds.Unassigned;
+    private Guid GetOnlyDirectory(int brokerId) =>
+        image.Brokers.GetValueOrDefault(brokerId)?.OnlyDirectory ?? DirectoryIds.Unassigned;
 
     private static List<int>? ToListIfChanged(ImmutableArray<int> previous, ImmutableArray<int> wanted) =>
         wanted.AsSpan().SequenceEqual(previous.AsSpan()) ? null : [.. wanted];

@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>A leader proposes a new ISR for its partition, and uses it only after the response says that it is committed.</summary>
+/// <summary>
+/// A leader proposes a new ISR for its partition, and uses it only after the response says that it is committed.
+/// </summary>
 public static class AlterPartitionDecision
 {
     private const long UncheckedEpoch = -1;
@@ -39,7 +41,11 @@ public static class AlterPartitionDecision
     }
 
     private static AlterPartitionResponse.PartitionData AlterIsr(
-        MetadataImage image, int leader, TopicImage? topic, AlterPartitionRequest.PartitionData wanted, ControllerContext context,
+        MetadataImage image,
+        int leader,
+        TopicImage? topic,
+        AlterPartitionRequest.PartitionData wanted,
+        ControllerContext context,
         List<IMessage> records)
     {
         if (topic is null)
@@ -54,15 +60,21 @@ public static class AlterPartitionDecision
 
         List<AlterPartitionRequest.BrokerState> isr = wanted.NewIsrWithEpochs.Count > 0
             ? wanted.NewIsrWithEpochs
-            : wanted.NewIsr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = UncheckedEpoch });
+            : wanted.NewIsr.ConvertAll(
+                id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = UncheckedEpoch });
         var error = ValidateIsrProposal(image, leader, partition, wanted, isr);
         if (error != ErrorCode.None)
         {
             return CreateRejection(wanted, error);
         }
 
-        var altered = partition with { Isr = [.. isr.Select(state => state.BrokerId)], LeaderRecoveryState = wanted.LeaderRecoveryState };
-        var change = context.Changes(image, _ => true).ChangePartition(topic, wanted.PartitionIndex, partition, altered);
+        var altered = partition with
+        {
+            Isr = [.. isr.Select(state => state.BrokerId)],
+            LeaderRecoveryState = wanted.LeaderRecoveryState,
+        };
+        var change = context.Changes(image, _ => true)
+            .ChangePartition(topic, wanted.PartitionIndex, partition, altered);
         if (change is not null)
         {
             records.Add(change);
@@ -70,7 +82,8 @@ public static class AlterPartitionDecision
 
         if (change is { Leader: >= PartitionRegistration.NoLeader })
         {
-            // This ISR completes a reassignment. Removing the old replicas changes the leader, or at least the leader epoch.
+            // This ISR completes a reassignment. Removing the old replicas changes the leader, or at least the leader
+            // epoch.
             return CreateRejection(wanted, ErrorCode.NewLeaderElected);
         }
 
@@ -118,30 +131,37 @@ public static class AlterPartitionDecision
         }
 
         // A recovered leader cannot return to recovering, and a recovering leader cannot add replicas to the ISR.
-        if (wanted.LeaderRecoveryState != Recovered && (wanted.LeaderRecoveryState != partition.LeaderRecoveryState || isr.Count > 1))
+        if (wanted.LeaderRecoveryState != Recovered
+            && (wanted.LeaderRecoveryState != partition.LeaderRecoveryState || isr.Count > 1))
         {
             return ErrorCode.InvalidRequest;
         }
 
-        return isr.TrueForAll(state => IsEligible(image, partition, state)) ? ErrorCode.None : ErrorCode.IneligibleReplica;
+        return isr.TrueForAll(state => IsEligible(image, partition, state))
+            ? ErrorCode.None
+            : ErrorCode.IneligibleReplica;
     }
 
     /// <summary>
-    /// Whether a replica may be in the ISR. It may not if its broker restarted or was fenced since the leader last saw it, or if its log directory is
-    /// offline: it may have lost records.
+    /// Whether a replica may be in the ISR. It may not if its broker restarted or was fenced since the leader last saw
+    /// it, or if its log directory is offline: it may have lost records.
     /// </summary>
-    private static bool IsEligible(MetadataImage image, PartitionRegistration partition, AlterPartitionRequest.BrokerState replica) =>
+    private static bool IsEligible(
+        MetadataImage image, PartitionRegistration partition, AlterPartitionRequest.BrokerState replica) =>
         image.Brokers.TryGetValue(replica.BrokerId, out var broker)
         && !broker.Fenced
         && !broker.InControlledShutdown
         && broker.IsOnline(partition.DirectoryOf(replica.BrokerId))
         && (replica.BrokerEpoch == UncheckedEpoch || replica.BrokerEpoch == broker.Epoch);
 
-    private static AlterPartitionResponse.PartitionData CreateRejection(AlterPartitionRequest.PartitionData partition, ErrorCode error) =>
+    private static AlterPartitionResponse.PartitionData CreateRejection(
+        AlterPartitionRequest.PartitionData partition, ErrorCode error) =>
         new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error, Isr = [] };
 }
 
-/// <summary>Elects leaders on request: the preferred replica or, if the whole ISR is absent, a replica that may lack records.</summary>
+/// <summary>
+/// Elects leaders on request: the preferred replica or, if the whole ISR is absent, a replica that may lack records.
+/// </summary>
 public static class ElectLeadersDecision
 {
     private const sbyte Preferred = 0;
@@ -183,12 +203,19 @@ public static class ElectLeadersDecision
         {
             var results = partitionsStruct.Partitions
                 .Select(index =>
-                    ElectPartitionLeader(image.FindTopic(partitionsStruct.Topic), partitionsStruct.Topic, index, request.ElectionType, changes, records))
+                    ElectPartitionLeader(
+                        image.FindTopic(partitionsStruct.Topic),
+                        partitionsStruct.Topic,
+                        index,
+                        request.ElectionType,
+                        changes,
+                        records))
                 .Where(result => !all || result.ErrorCode != ErrorCode.ElectionNotNeeded)
                 .ToList();
             if (results.Count > 0)
             {
-                response.ReplicaElectionResults.Add(new() { Topic = partitionsStruct.Topic, PartitionResult = results });
+                response.ReplicaElectionResults.Add(
+                    new() { Topic = partitionsStruct.Topic, PartitionResult = results });
             }
         }
 
@@ -196,15 +223,24 @@ public static class ElectLeadersDecision
     }
 
     private static ElectLeadersResponse.PartitionResultStruct ElectPartitionLeader(
-        TopicImage? topic, string name, int index, sbyte type, PartitionChanges changes, Dictionary<(string, int), IMessage> records)
+        TopicImage? topic,
+        string name,
+        int index,
+        sbyte type,
+        PartitionChanges changes,
+        Dictionary<(string, int), IMessage> records)
     {
         if (topic?.Find(index) is not { } partition)
         {
             return CreatePartitionResult(
-                index, ErrorCode.UnknownTopicOrPartition, topic is null ? $"No such topic as {name}" : $"No such partition as {name}-{index}");
+                index,
+                ErrorCode.UnknownTopicOrPartition,
+                topic is null ? $"No such topic as {name}" : $"No such partition as {name}-{index}");
         }
 
-        var isNeeded = type == Preferred ? partition.Leader != partition.Replicas[0] : partition.Leader == PartitionRegistration.NoLeader;
+        var isNeeded = type == Preferred
+            ? partition.Leader != partition.Replicas[0]
+            : partition.Leader == PartitionRegistration.NoLeader;
         if (!isNeeded)
         {
             return CreatePartitionResult(index, ErrorCode.ElectionNotNeeded, null);
@@ -215,7 +251,10 @@ public static class ElectLeadersDecision
             : ElectUncleanly(changes, topic, index, partition);
         if (change is null)
         {
-            return CreatePartitionResult(index, type == Preferred ? ErrorCode.PreferredLeaderNotAvailable : ErrorCode.EligibleLeadersNotAvailable, null);
+            return CreatePartitionResult(
+                index,
+                type == Preferred ? ErrorCode.PreferredLeaderNotAvailable : ErrorCode.EligibleLeadersNotAvailable,
+                null);
         }
 
         records[(name, index)] = change;
@@ -229,6 +268,7 @@ public static class ElectLeadersDecision
         return election is { Leader: >= 0 } ? election : changes.AcceptLoss(topic, index, partition);
     }
 
-    private static ElectLeadersResponse.PartitionResultStruct CreatePartitionResult(int index, ErrorCode error, string? message) =>
+    private static ElectLeadersResponse.PartitionResultStruct CreatePartitionResult(
+        int index, ErrorCode error, string? message) =>
         new() { PartitionId = index, ErrorCode = error, ErrorMessage = ErrorText.Clip(message) };
 }

@@ -16,16 +16,20 @@ public static class AlterClientQuotasDecision
         var seen = new HashSet<QuotaEntity>();
         foreach (var entry in request.Entries)
         {
-            var (entity, problem) = QuotaEntity.Of([.. entry.Entity.Select(part => (part.EntityType, part.EntityName))]);
+            var (entity, problem) = QuotaEntity.Of(
+                [.. entry.Entity.Select(part => (part.EntityType, part.EntityName))]);
             if (problem is null)
             {
                 var isFirstMention = seen.Add(entity!);
-                problem = isFirstMention ? ValidateChanges(entity!, entry.Ops) : "Each entity must appear at most once.";
+                problem = isFirstMention
+                    ? ValidateChanges(entity!, entry.Ops)
+                    : "Each entity must appear at most once.";
             }
 
             if (problem is null)
             {
-                records.AddRange(CreateQuotaRecords(image.Access.Quotas.GetValueOrDefault(entity!), entity!, entry.Ops));
+                records.AddRange(
+                    CreateQuotaRecords(image.Access.Quotas.GetValueOrDefault(entity!), entity!, entry.Ops));
             }
 
             response.Entries.Add(new()
@@ -33,7 +37,11 @@ public static class AlterClientQuotasDecision
                 ErrorCode = problem is null ? ErrorCode.None : ErrorCode.InvalidRequest,
                 ErrorMessage = ErrorText.Clip(problem),
                 Entity = entry.Entity.ConvertAll(
-                    part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+                    part => new AlterClientQuotasResponse.EntityData
+                    {
+                        EntityType = part.EntityType,
+                        EntityName = part.EntityName,
+                    }),
             });
         }
 
@@ -52,7 +60,9 @@ public static class AlterClientQuotasDecision
     }
 
     private static IEnumerable<ClientQuotaRecord> CreateQuotaRecords(
-        ImmutableSortedDictionary<string, double>? current, QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes)
+        ImmutableSortedDictionary<string, double>? current,
+        QuotaEntity entity,
+        List<AlterClientQuotasRequest.OpData> changes)
     {
         foreach (var change in changes)
         {

@@ -4,13 +4,17 @@ using Milena.Metadata.Image;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// The steps of a partition reassignment (KIP-455): old and new replicas run together until the new ones are in sync, then the old ones are removed.
+/// The steps of a partition reassignment (KIP-455): old and new replicas run together until the new ones are in sync,
+/// then the old ones are removed.
 /// </summary>
 public static class Reassignment
 {
-    public static bool IsInProgress(PartitionRegistration partition) => partition.AddingReplicas.Length + partition.RemovingReplicas.Length > 0;
+    public static bool IsInProgress(PartitionRegistration partition) =>
+        partition.AddingReplicas.Length + partition.RemovingReplicas.Length > 0;
 
-    /// <summary>The partition with a reassignment to <paramref name="target"/> started. Replaces a running reassignment.</summary>
+    /// <summary>
+    /// The partition with a reassignment to <paramref name="target"/> started. Replaces a running reassignment.
+    /// </summary>
     /// <param name="target">At least one broker, none twice; the first is the preferred leader.</param>
     public static PartitionRegistration Begin(PartitionRegistration partition, ImmutableArray<int> target)
     {

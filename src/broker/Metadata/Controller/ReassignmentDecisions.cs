@@ -7,14 +7,16 @@ namespace Milena.Metadata.Controller;
 /// <summary>Starts or cancels partition reassignments.</summary>
 public static class AlterPartitionReassignmentsDecision
 {
-    public static Decision Decide(MetadataImage image, AlterPartitionReassignmentsRequest request, ControllerContext context)
+    public static Decision Decide(
+        MetadataImage image, AlterPartitionReassignmentsRequest request, ControllerContext context)
     {
         var response = new AlterPartitionReassignmentsResponse
         {
             AllowReplicationFactorChange = request.AllowReplicationFactorChange,
             ErrorMessage = null,
         };
-        if (PartitionAssignment.CheckCount(request.Topics.Sum(topic => topic.Partitions.Count), before: 0) is { } tooMany)
+        if (PartitionAssignment.CheckCount(request.Topics.Sum(topic => topic.Partitions.Count), before: 0)
+            is { } tooMany)
         {
             response.ErrorCode = ErrorCode.InvalidRequest;
             response.ErrorMessage = tooMany;
@@ -30,7 +32,8 @@ public static class AlterPartitionReassignmentsDecision
                 Name = topic.Name,
                 Partitions = topic.Partitions.ConvertAll(wanted =>
                 {
-                    var error = ReassignPartition(image, topic.Name, wanted, request.AllowReplicationFactorChange, changes, records);
+                    var error = ReassignPartition(
+                        image, topic.Name, wanted, request.AllowReplicationFactorChange, changes, records);
                     return new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
                     {
                         PartitionIndex = wanted.PartitionIndex,
@@ -79,7 +82,8 @@ public static class AlterPartitionReassignmentsDecision
     {
         // During a reassignment, the replication factor is that of the target.
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
-        var (error, message) = PartitionAssignment.TakeManual(image, [target], target.Count, out var assignment, partition.Replicas);
+        var (error, message) = PartitionAssignment.TakeManual(
+            image, [target], target.Count, out var assignment, partition.Replicas);
         if (error != ErrorCode.None)
         {
             return ((error, message), null);
@@ -94,11 +98,14 @@ public static class AlterPartitionReassignmentsDecision
         return (null, Reassignment.Begin(partition, assignment[0]));
     }
 
-    private static ((ErrorCode, string?)? Error, PartitionRegistration? Moved) CancelReassignment(PartitionRegistration partition, string name, int index)
+    private static ((ErrorCode, string?)? Error, PartitionRegistration? Moved) CancelReassignment(
+        PartitionRegistration partition, string name, int index)
     {
         if (!Reassignment.IsInProgress(partition))
         {
-            return ((ErrorCode.NoReassignmentInProgress, "The partition is not being moved, so there is nothing to cancel."), null);
+            return ((ErrorCode.NoReassignmentInProgress,
+                "The partition is not being moved, so there is nothing to cancel."),
+                null);
         }
 
         if (Reassignment.Cancel(partition) is { } before)
@@ -118,8 +125,10 @@ public static class OngoingReassignments
     public static ListPartitionReassignmentsResponse List(
         MetadataImage image, List<ListPartitionReassignmentsRequest.ListPartitionReassignmentsTopics>? topics)
     {
-        var wanted = topics?.Select(topic => (Topic: image.FindTopic(topic.Name), Indexes: (IEnumerable<int>)topic.PartitionIndexes))
-            ?? image.TopicsByName.Values.Select(topic => ((TopicImage?)topic, Enumerable.Range(0, topic.Partitions.Length)));
+        var wanted = topics?.Select(
+            topic => (Topic: image.FindTopic(topic.Name), Indexes: (IEnumerable<int>)topic.PartitionIndexes))
+            ?? image.TopicsByName.Values.Select(
+                topic => ((TopicImage?)topic, Enumerable.Range(0, topic.Partitions.Length)));
         var response = new ListPartitionReassignmentsResponse { ErrorMessage = null };
         foreach (var (topic, indexes) in wanted)
         {
@@ -135,7 +144,8 @@ public static class OngoingReassignments
         return response;
     }
 
-    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment? DescribeReassignment(PartitionRegistration? partition, int index)
+    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment? DescribeReassignment(
+        PartitionRegistration? partition, int index)
     {
         if (partition is not null && Reassignment.IsInProgress(partition))
         {

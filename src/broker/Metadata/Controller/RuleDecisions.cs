@@ -9,7 +9,9 @@ namespace Milena.Metadata.Controller;
 /// <summary>Adds access rules. A rule that already exists is no error and keeps its id.</summary>
 public static class CreateAclsDecision
 {
-    /// <summary>The most rules that one request may change, as in Kafka, because they are written as one batch.</summary>
+    /// <summary>
+    /// The most rules that one request may change, as in Kafka, because they are written as one batch.
+    /// </summary>
     internal const int MaxRules = 10_000;
 
     public static Decision Decide(MetadataImage image, CreateAclsRequest request, ControllerContext context)
@@ -20,9 +22,15 @@ public static class CreateAclsDecision
         foreach (var creation in request.Creations)
         {
             var rule = new AccessRule(
-                (ResourceType)creation.ResourceType, creation.ResourceName, (RulePattern)creation.ResourcePatternType,
-                creation.Principal, creation.Host, (Operation)creation.Operation, (RulePermission)creation.PermissionType);
-            var problem = rule.Check() ?? (records.Count == MaxRules ? $"A request can add at most {MaxRules} ACLs." : null);
+                (ResourceType)creation.ResourceType,
+                creation.ResourceName,
+                (RulePattern)creation.ResourcePatternType,
+                creation.Principal,
+                creation.Host,
+                (Operation)creation.Operation,
+                (RulePermission)creation.PermissionType);
+            var problem = rule.Check()
+                ?? (records.Count == MaxRules ? $"A request can add at most {MaxRules} ACLs." : null);
             response.Results.Add(new()
             {
                 ErrorCode = problem is null ? ErrorCode.None : ErrorCode.InvalidRequest,
@@ -68,7 +76,8 @@ public static class DeleteAclsDecision
 
             var matching = image.Access.Rules.Where(rule => filter.Takes(rule.Value)).ToList();
             removed.UnionWith(matching.Select(rule => rule.Key));
-            response.FilterResults.Add(new() { ErrorMessage = null, MatchingAcls = matching.ConvertAll(rule => ToMatchingAcl(rule.Value)) });
+            response.FilterResults.Add(
+                new() { ErrorMessage = null, MatchingAcls = matching.ConvertAll(rule => ToMatchingAcl(rule.Value)) });
         }
 
         if (removed.Count > CreateAclsDecision.MaxRules)
@@ -78,11 +87,16 @@ public static class DeleteAclsDecision
             return Decision.Reject(new DeleteAclsResponse
             {
                 FilterResults = request.Filters.ConvertAll(
-                    _ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = ErrorCode.InvalidRequest, ErrorMessage = message }),
+                    _ => new DeleteAclsResponse.DeleteAclsFilterResult
+                    {
+                        ErrorCode = ErrorCode.InvalidRequest,
+                        ErrorMessage = message,
+                    }),
             });
         }
 
-        return new Decision([.. removed.Order().Select(id => new RemoveAccessControlEntryRecord { Id = id })], response);
+        return new Decision(
+            [.. removed.Order().Select(id => new RemoveAccessControlEntryRecord { Id = id })], response);
     }
 
     private static DeleteAclsResponse.DeleteAclsMatchingAcl ToMatchingAcl(AccessRule rule) => new()

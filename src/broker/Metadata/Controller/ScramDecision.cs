@@ -6,7 +6,9 @@ using Milena.Security.Authentication;
 
 namespace Milena.Metadata.Controller;
 
-/// <summary>Adds, replaces and removes the credentials of users (KIP-554). A user that the request names twice is not changed.</summary>
+/// <summary>
+/// Adds, replaces and removes the credentials of users (KIP-554). A user that the request names twice is not changed.
+/// </summary>
 public static class AlterUserScramCredentialsDecision
 {
     /// <summary>Longer salts are of no use, and every login sends them.</summary>
@@ -16,18 +18,23 @@ public static class AlterUserScramCredentialsDecision
     {
         var records = new List<IMessage>();
         var response = new AlterUserScramCredentialsResponse();
-        var repeated = request.Deletions.Select(deletion => deletion.Name).Concat(request.Upsertions.Select(upsertion => upsertion.Name))
+        var repeated = request.Deletions.Select(deletion => deletion.Name)
+            .Concat(request.Upsertions.Select(upsertion => upsertion.Name))
             .GroupBy(name => name, StringComparer.Ordinal).Where(group => group.Count() > 1).Select(group => group.Key)
             .ToHashSet(StringComparer.Ordinal);
         response.Results.AddRange(repeated.Select(
-            user => CreateUserResult(user, ErrorCode.DuplicateResource, "The credentials of a user can be altered only once in a request.")));
+            user => CreateUserResult(
+                user,
+                ErrorCode.DuplicateResource,
+                "The credentials of a user can be altered only once in a request.")));
         foreach (var deletion in request.Deletions.Where(deletion => !repeated.Contains(deletion.Name)))
         {
             var (error, message) = ValidateDeletion(image, deletion);
             response.Results.Add(CreateUserResult(deletion.Name, error, message));
             if (error == ErrorCode.None)
             {
-                records.Add(new RemoveUserScramCredentialRecord { Name = deletion.Name, Mechanism = deletion.Mechanism });
+                records.Add(
+                    new RemoveUserScramCredentialRecord { Name = deletion.Name, Mechanism = deletion.Mechanism });
             }
         }
 
@@ -39,7 +46,9 @@ public static class AlterUserScramCredentialsDecision
             {
                 var hash = (ScramHash)upsertion.Mechanism;
                 records.Add(AccessRecords.Of(
-                    upsertion.Name, hash, ScramCredential.Of(hash, upsertion.Salt, upsertion.SaltedPassword.Span, upsertion.Iterations)));
+                    upsertion.Name,
+                    hash,
+                    ScramCredential.Of(hash, upsertion.Salt, upsertion.SaltedPassword.Span, upsertion.Iterations)));
             }
         }
 
@@ -50,7 +59,8 @@ public static class AlterUserScramCredentialsDecision
     public static Decision SetKeys(MetadataImage image, SetScramKeysRequest request)
     {
         var (error, message) = ValidateKeys(image, request);
-        var credential = new ScramCredential(request.Salt.ToArray(), request.StoredKey.ToArray(), request.ServerKey.ToArray(), request.Iterations);
+        var credential = new ScramCredential(
+            request.Salt.ToArray(), request.StoredKey.ToArray(), request.ServerKey.ToArray(), request.Iterations);
         return new Decision(
             error == ErrorCode.None ? [AccessRecords.Of(request.Name, (ScramHash)request.Mechanism, credential)] : [],
             new SetScramKeysResponse { ErrorCode = error, ErrorMessage = message });
@@ -60,7 +70,8 @@ public static class AlterUserScramCredentialsDecision
     {
         if (MixedVersionGuard.Find(image) is { } broker)
         {
-            return (ErrorCode.UnsupportedVersion, $"Broker {broker.Id} runs an earlier version, which cannot read users.");
+            return (ErrorCode.UnsupportedVersion,
+                $"Broker {broker.Id} runs an earlier version, which cannot read users.");
         }
 
         if (request.ServerKey.Length != request.StoredKey.Length)
@@ -106,12 +117,14 @@ public static class AlterUserScramCredentialsDecision
 
         if (upsertion.Iterations < ScramCredential.MinIterations)
         {
-            return (ErrorCode.UnacceptableCredential, $"A password is hashed at least {ScramCredential.MinIterations} times.");
+            return (ErrorCode.UnacceptableCredential,
+                $"A password is hashed at least {ScramCredential.MinIterations} times.");
         }
 
         if (upsertion.Iterations > ScramCredential.MaxIterations)
         {
-            return (ErrorCode.UnacceptableCredential, $"A password is hashed at most {ScramCredential.MaxIterations} times.");
+            return (ErrorCode.UnacceptableCredential,
+                $"A password is hashed at most {ScramCredential.MaxIterations} times.");
         }
 
         if (upsertion.Salt.Length is 0 or > MaxSaltBytes)
@@ -122,7 +135,8 @@ public static class AlterUserScramCredentialsDecision
         var hash = (ScramHash)upsertion.Mechanism;
         if (upsertion.SaltedPassword.Length != hash.Length())
         {
-            return (ErrorCode.UnacceptableCredential, $"A salted password for {hash.MechanismName()} has {hash.Length()} bytes.");
+            return (ErrorCode.UnacceptableCredential,
+                $"A salted password for {hash.MechanismName()} has {hash.Length()} bytes.");
         }
 
         return (ErrorCode.None, null);
@@ -143,6 +157,7 @@ public static class AlterUserScramCredentialsDecision
         return null;
     }
 
-    private static AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult CreateUserResult(string user, ErrorCode error, string? message) =>
+    private static AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult CreateUserResult(
+        string user, ErrorCode error, string? message) =>
         new() { User = user, ErrorCode = error, ErrorMessage = message };
 }

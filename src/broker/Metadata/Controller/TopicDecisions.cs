@@ -8,18 +8,26 @@ using Milena.Settings;
 namespace Milena.Metadata.Controller;
 
 /// <summary>
-/// Creates topics: names, counts, assignments and settings are checked as Kafka checks them, then ids, leaders and epochs are given.
+/// Creates topics: names, counts, assignments and settings are checked as Kafka checks them, then ids, leaders and
+/// epochs are given.
 /// </summary>
-/// <remarks>Pure: reads the image, writes nothing. If one topic of a request is refused, the others are still created.</remarks>
+/// <remarks>
+/// Pure: reads the image, writes nothing. If one topic of a request is refused, the others are still created.
+/// </remarks>
 public static class CreateTopicsDecision
 {
     public static Decision Decide(MetadataImage image, CreateTopicsRequest request, ControllerContext context)
     {
         var records = new List<IMessage>();
         var response = new CreateTopicsResponse();
-        var repeated = request.Topics.GroupBy(topic => topic.Name).Where(group => group.Count() > 1).Select(group => group.Key).ToHashSet();
-        // Lazy: only names with a dot or an underscore can collide, and scanning all names is expensive in a large cluster.
-        var collisionKeys = new Lazy<ILookup<string, string>>(() => image.TopicsByName.Keys.ToLookup(TopicNames.CollisionKey));
+        var repeated = request.Topics.GroupBy(topic => topic.Name)
+            .Where(group => group.Count() > 1)
+            .Select(group => group.Key)
+            .ToHashSet();
+        // Lazy: only names with a dot or an underscore can collide, and scanning all names is expensive in a large
+        // cluster.
+        var collisionKeys =
+            new Lazy<ILookup<string, string>>(() => image.TopicsByName.Keys.ToLookup(TopicNames.CollisionKey));
         var created = new Dictionary<string, string>();
         var partitions = 0;
         foreach (var topic in request.Topics.DistinctBy(topic => topic.Name))
@@ -62,7 +70,8 @@ public static class CreateTopicsDecision
                 $"The name '{topic.Name}' collides with the topic {rival}: metrics do not tell '.' from '_'. Choose another name.");
         }
 
-        if ((CheckConfigs(image, topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics)) is { } wrongConfig)
+        if ((CheckConfigs(image, topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics))
+            is { } wrongConfig)
         {
             return CreateRejection(topic.Name, ErrorCode.InvalidConfig, wrongConfig);
         }
@@ -83,7 +92,8 @@ public static class CreateTopicsDecision
             Name = config.Name,
             Value = SettingTable.Topic.Find(config.Name)!.ToStored(config.Value!),
         }));
-        records.AddRange(assignment.Select((replicas, index) => PartitionAssignment.NewPartition(image, id, index, replicas)));
+        records.AddRange(
+            assignment.Select((replicas, index) => PartitionAssignment.NewPartition(image, id, index, replicas)));
         return new CreateTopicsResponse.CreatableTopicResult
         {
             Name = topic.Name,
@@ -94,7 +104,8 @@ public static class CreateTopicsDecision
         };
     }
 
-    private static string? CheckConfigs(MetadataImage image, CreateTopicsRequest.CreatableTopic topic, ControllerContext context)
+    private static string? CheckConfigs(
+        MetadataImage image, CreateTopicsRequest.CreatableTopic topic, ControllerContext context)
     {
         foreach (var config in topic.Configs)
         {
@@ -124,12 +135,14 @@ public static class CreateTopicsDecision
         {
             if (topic.ReplicationFactor != -1)
             {
-                return (ErrorCode.InvalidRequest, $"The assignment decides the replication factor. Give -1 in place of {topic.ReplicationFactor}.");
+                return (ErrorCode.InvalidRequest,
+                    $"The assignment decides the replication factor. Give -1 in place of {topic.ReplicationFactor}.");
             }
 
             if (topic.NumPartitions != -1)
             {
-                return (ErrorCode.InvalidRequest, $"The assignment decides the number of partitions. Give -1 in place of {topic.NumPartitions}.");
+                return (ErrorCode.InvalidRequest,
+                    $"The assignment decides the number of partitions. Give -1 in place of {topic.NumPartitions}.");
             }
 
             if (PartitionAssignment.CheckCount(topic.Assignments.Count, partitionsBefore) is { } tooManyAssigned)
@@ -153,7 +166,9 @@ public static class CreateTopicsDecision
         }
 
         var partitions = topic.NumPartitions == -1 ? context.DefaultPartitions : topic.NumPartitions;
-        var replicationFactor = topic.ReplicationFactor == -1 ? context.DefaultReplicationFactor : topic.ReplicationFactor;
+        var replicationFactor = topic.ReplicationFactor == -1
+            ? context.DefaultReplicationFactor
+            : topic.ReplicationFactor;
         if (PartitionAssignment.CheckCount(partitions, partitionsBefore) is { } tooMany)
         {
             return (ErrorCode.PolicyViolation, tooMany);
@@ -162,11 +177,14 @@ public static class CreateTopicsDecision
         return PartitionAssignment.PlaceNew(image, partitions, replicationFactor, context, out assignment);
     }
 
-    private static CreateTopicsResponse.CreatableTopicResult CreateRejection(string name, ErrorCode error, string message) =>
+    private static CreateTopicsResponse.CreatableTopicResult CreateRejection(
+        string name, ErrorCode error, string message) =>
         new() { Name = name, ErrorCode = error, ErrorMessage = ErrorText.Clip(message) };
 }
 
-/// <summary>Deletes topics by name or id. Brokers delete the replicas' files when they see the committed record.</summary>
+/// <summary>
+/// Deletes topics by name or id. Brokers delete the replicas' files when they see the committed record.
+/// </summary>
 public static class DeleteTopicsDecision
 {
     /// <param name="request">In the form of version 6: one state per topic, a name or an id in each.</param>
@@ -235,10 +253,14 @@ public static class DeleteTopicsDecision
 public static class CreatePartitionsDecision
 {
     /// <param name="isOfMirror">Whether a mirror asks, because its source has more partitions.</param>
-    public static Decision Decide(MetadataImage image, CreatePartitionsRequest request, ControllerContext context, bool isOfMirror = false)
+    public static Decision Decide(
+        MetadataImage image, CreatePartitionsRequest request, ControllerContext context, bool isOfMirror = false)
     {
         var response = new CreatePartitionsResponse();
-        var repeated = request.Topics.GroupBy(topic => topic.Name).Where(group => group.Count() > 1).Select(group => group.Key).ToHashSet();
+        var repeated = request.Topics.GroupBy(topic => topic.Name)
+            .Where(group => group.Count() > 1)
+            .Select(group => group.Key)
+            .ToHashSet();
         var added = new List<IMessage>();
         foreach (var topic in request.Topics.DistinctBy(topic => topic.Name))
         {
@@ -279,7 +301,8 @@ public static class CreatePartitionsDecision
 
         if (KeyIndexRules.IsOn(image.ConfigOf(ConfigResource.Topic(request.Name))))
         {
-            return (ErrorCode.PolicyViolation, $"{request.Name} has a key index, so its number of partitions cannot change: keys would move.");
+            return (ErrorCode.PolicyViolation,
+                $"{request.Name} has a key index, so its number of partitions cannot change: keys would move.");
         }
 
         if (ScheduleTopics.IsScheduleTopic(image, request.Name))
@@ -318,12 +341,14 @@ public static class CreatePartitionsDecision
                     $"The request adds {additional} partition(s) and assigns brokers to {manual.Count}. Give one assignment for each new partition.");
             }
 
-            (error, message) = PartitionAssignment.TakeManual(image, [.. manual.Select(partition => partition.BrokerIds)],
+            (error, message) = PartitionAssignment.TakeManual(
+                image, [.. manual.Select(partition => partition.BrokerIds)],
                 replicationFactor, out assignment);
         }
         else
         {
-            (error, message) = PartitionAssignment.PlaceNew(image, additional, replicationFactor, context, out assignment);
+            (error, message) = PartitionAssignment.PlaceNew(
+                image, additional, replicationFactor, context, out assignment);
         }
 
         if (error == ErrorCode.None)

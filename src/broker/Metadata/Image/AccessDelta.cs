@@ -24,20 +24,25 @@ internal sealed class AccessDelta(AccessImage image)
             case UserScramCredentialRecord credential:
                 // Copy the bytes, so that the image does not keep the whole batch alive.
                 SetCredential(credential.Name, credential.Mechanism, new ScramCredential(
-                    credential.Salt.ToArray(), credential.StoredKey.ToArray(), credential.ServerKey.ToArray(), credential.Iterations));
+                    credential.Salt.ToArray(),
+                    credential.StoredKey.ToArray(),
+                    credential.ServerKey.ToArray(),
+                    credential.Iterations));
                 return true;
             case RemoveUserScramCredentialRecord removed:
                 SetCredential(removed.Name, removed.Mechanism, null);
                 return true;
             case AccessControlEntryRecord rule:
                 _rules[rule.Id] = new AccessRule(
-                    (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.PatternType, rule.Principal, rule.Host,
+                    (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.PatternType, rule.Principal,
+                    rule.Host,
                     (Operation)rule.Operation, (RulePermission)rule.PermissionType);
                 return true;
             case RemoveAccessControlEntryRecord removed:
                 if (!_rules.Remove(removed.Id))
                 {
-                    throw new InvalidDataException($"The metadata log removes the ACL {removed.Id}, which does not exist.");
+                    throw new InvalidDataException(
+                        $"The metadata log removes the ACL {removed.Id}, which does not exist.");
                 }
 
                 return true;
@@ -46,13 +51,15 @@ internal sealed class AccessDelta(AccessImage image)
                 return true;
             case DelegationTokenRecord token:
                 _tokens[token.TokenId] = new IssuedToken(
-                    token.TokenId, token.Owner, token.Requester, [.. token.Renewers], token.IssueTimestamp, token.ExpirationTimestamp,
+                    token.TokenId, token.Owner, token.Requester, [.. token.Renewers], token.IssueTimestamp,
+                    token.ExpirationTimestamp,
                     token.MaxTimestamp);
                 return true;
             case RemoveDelegationTokenRecord removed:
                 if (!_tokens.Remove(removed.TokenId))
                 {
-                    throw new InvalidDataException($"The metadata log removes the delegation token {removed.TokenId}, which does not exist.");
+                    throw new InvalidDataException(
+                        $"The metadata log removes the delegation token {removed.TokenId}, which does not exist.");
                 }
 
                 return true;
@@ -105,7 +112,8 @@ internal sealed class AccessDelta(AccessImage image)
             throw new InvalidDataException($"The metadata log has a quota that is for nothing: {problem}");
         }
 
-        var quotas = _quotas.GetValueOrDefault(entity) ?? ImmutableSortedDictionary.Create<string, double>(StringComparer.Ordinal);
+        var quotas = _quotas.GetValueOrDefault(entity)
+            ?? ImmutableSortedDictionary.Create<string, double>(StringComparer.Ordinal);
         quotas = record.Remove ? quotas.Remove(record.Key) : quotas.SetItem(record.Key, record.Value);
         if (quotas.IsEmpty)
         {

@@ -14,7 +14,8 @@ public sealed record AccessImage(
     ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>> Quotas)
 {
     /// <summary>Delegation tokens by id, also expired ones that the controller has not removed yet.</summary>
-    public ImmutableDictionary<string, IssuedToken> Tokens { get; init; } = ImmutableDictionary<string, IssuedToken>.Empty;
+    public ImmutableDictionary<string, IssuedToken> Tokens { get; init; } =
+        ImmutableDictionary<string, IssuedToken>.Empty;
 
     public static AccessImage Empty { get; } = new(
         ImmutableSortedDictionary.Create<string, UserCredentials>(StringComparer.Ordinal),
@@ -37,7 +38,8 @@ public sealed record UserCredentials(ScramCredential? Sha256, ScramCredential? S
 public sealed class ClusterCredentials(MetadataStore metadata, ScramHash hash) : IScramCredentials
 {
     public ScramCredential? First =>
-        metadata.Current.Access.Users.Values.Select(user => user[hash]).FirstOrDefault(credential => credential is not null);
+        metadata.Current.Access.Users.Values.Select(user => user[hash])
+            .FirstOrDefault(credential => credential is not null);
 
     public ScramCredential? Find(string user) => metadata.Current.Access.Users.GetValueOrDefault(user)?[hash];
 }

@@ -1,6 +1,8 @@
 namespace Milena.Metadata.Image;
 
-/// <summary>Reserved ids that a partition's list of log directories can hold instead of a real directory id (KIP-858).</summary>
+/// <summary>
+/// Reserved ids that a partition's list of log directories can hold instead of a real directory id (KIP-858).
+/// </summary>
 public static class DirectoryIds
 {
     /// <summary>The broker has not yet reported the replica's directory.</summary>
@@ -13,8 +15,9 @@ public static class DirectoryIds
     public static Guid Migrating { get; } = CreateReservedId(2);
 
     /// <summary>
-    /// Not a directory: the broker reports that the replica's disk is full. If the replica leads, another in-sync replica takes over; if it follows,
-    /// it leaves the ISR. An older controller treats this id as an offline directory, and the broker then reports the real one.
+    /// Not a directory: the broker reports that the replica's disk is full. If the replica leads, another in-sync
+    /// replica takes over; if it follows, it leaves the ISR. An older controller treats this id as an offline
+    /// directory, and the broker then reports the real one.
     /// </summary>
     public static Guid NoSpace { get; } = CreateReservedId(99);
 

@@ -4,10 +4,12 @@ using Milena.Protocol;
 namespace Milena.Metadata.Image;
 
 /// <summary>
-/// The changes that a sequence of metadata records makes to an image. They are collected first, so that many records cost only one new image.
+/// The changes that a sequence of metadata records makes to an image. They are collected first, so that many records
+/// cost only one new image.
 /// </summary>
 /// <remarks>
-/// Not thread-safe. A record that refers to something unknown means a corrupt log and throws: the node must not continue with a wrong image.
+/// Not thread-safe. A record that refers to something unknown means a corrupt log and throws: the node must not
+/// continue with a wrong image.
 /// </remarks>
 public sealed class MetadataDelta(MetadataImage image)
 {
@@ -111,7 +113,8 @@ public sealed class MetadataDelta(MetadataImage image)
         }
 
         var configs = _configs.ToImmutable();
-        return new MetadataImage(offset, epoch, _brokers.ToImmutable(), byName, byId, configs, _features.ToImmutable(), _nextProducerId)
+        return new MetadataImage(
+            offset, epoch, _brokers.ToImmutable(), byName, byId, configs, _features.ToImmutable(), _nextProducerId)
         {
             Access = _access.Apply(),
             Mirrors = MirrorRecords.Read(image.Mirrors, _changedConfigs, configs),
@@ -153,9 +156,12 @@ public sealed class MetadataDelta(MetadataImage image)
     private void Replay(TopicRecord record)
     {
         var taken = image.FindTopic(record.TopicId) ?? image.FindTopic(record.Name);
-        if ((taken is not null && !_deletedTopics.ContainsKey(taken.Id)) || !_newNames.Add(record.Name) || _changedTopics.ContainsKey(record.TopicId))
+        if ((taken is not null && !_deletedTopics.ContainsKey(taken.Id))
+            || !_newNames.Add(record.Name)
+            || _changedTopics.ContainsKey(record.TopicId))
         {
-            throw new InvalidDataException($"The metadata log creates the topic '{record.Name}' with id {record.TopicId} a second time.");
+            throw new InvalidDataException(
+                $"The metadata log creates the topic '{record.Name}' with id {record.TopicId} a second time.");
         }
 
         _changedTopics.Add(record.TopicId, new TopicInProgress(record.Name, []));
@@ -278,7 +284,11 @@ public sealed class MetadataDelta(MetadataImage image)
             record.BrokerId,
             record.BrokerEpoch,
             record.IncarnationId,
-            [.. record.EndPoints.Select(endPoint => new BrokerEndPoint(endPoint.Name, endPoint.Host, endPoint.Port, endPoint.SecurityProtocol))],
+            [
+                .. record.EndPoints.Select(
+                    endPoint =>
+                        new BrokerEndPoint(endPoint.Name, endPoint.Host, endPoint.Port, endPoint.SecurityProtocol)),
+            ],
             [.. record.LogDirs],
             record.Rack,
             record.Fenced,
@@ -305,25 +315,37 @@ public sealed class MetadataDelta(MetadataImage image)
 }
 
 /// <summary>
-/// Lets equal ISR and directory lists share one array, which halves an image. Most partitions are fully in sync and use the same
-/// directories as others of their topic.
+/// Lets equal ISR and directory lists share one array, which halves an image. Most partitions are fully in sync and use
+/// the same directories as others of their topic.
 /// </summary>
 internal static class ArrayInterner
 {
     private const int MaxShared = 8;
 
-    /// <summary>How many partitions are searched for an equal list. Three brokers with one directory each give six different lists.</summary>
+    /// <summary>
+    /// How many partitions are searched for an equal list. Three brokers with one directory each give six different
+    /// lists.
+    /// </summary>
     private const int MaxExamined = 16;
 
     private static readonly ImmutableArray<Guid>[] Unassigned =
-        [.. Enumerable.Range(0, MaxShared + 1).Select(count => Enumerable.Repeat(Guid.Empty, count).ToImmutableArray())];
+        [
+            .. Enumerable.Range(0, MaxShared + 1)
+                .Select(count => Enumerable.Repeat(Guid.Empty, count).ToImmutableArray()),
+        ];
 
     public static ImmutableArray<int> Isr(List<int> isr, ImmutableArray<int> replicas) =>
-        replicas.AsSpan().SequenceEqual(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(isr)) ? replicas : [.. isr];
+        replicas.AsSpan().SequenceEqual(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(isr))
+            ? replicas
+            : [.. isr];
 
-    /// <summary>One directory for each replica; a list of another length was not meant for these replicas, so they are unassigned.</summary>
+    /// <summary>
+    /// One directory for each replica; a list of another length was not meant for these replicas, so they are
+    /// unassigned.
+    /// </summary>
     /// <param name="others">The topic's partitions so far.</param>
-    public static ImmutableArray<Guid> Directories(IReadOnlyList<Guid> directories, int replicas, List<PartitionRegistration> others)
+    public static ImmutableArray<Guid> Directories(
+        IReadOnlyList<Guid> directories, int replicas, List<PartitionRegistration> others)
     {
         if (directories.Count != replicas || directories.All(directory => directory == Guid.Empty))
         {

@@ -3,7 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Image;
 
-/// <summary>Everything the cluster has decided, as of one committed offset of the metadata log. Immutable: readers keep the one they have.</summary>
+/// <summary>
+/// Everything the cluster has decided, as of one committed offset of the metadata log. Immutable: readers keep the one
+/// they have.
+/// </summary>
 /// <param name="Offset">The offset of the last metadata record that is part of it, -1 before the first.</param>
 /// <param name="Epoch">The controller epoch that wrote that record.</param>
 /// <param name="NextProducerId">The first producer id that no broker has been given yet.</param>
@@ -65,14 +68,17 @@ public sealed record MetadataImage(
 /// <summary>A topic and its partitions, which are numbered from 0 without holes.</summary>
 public sealed record TopicImage(string Name, Guid Id, ImmutableArray<PartitionRegistration> Partitions)
 {
-    public PartitionRegistration? Find(int partition) => partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
+    public PartitionRegistration? Find(int partition) =>
+        partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
 }
 
 /// <summary>A partition's replicas, ISR and leader. Ids are broker ids.</summary>
 /// <param name="Leader">The leader, or <see cref="NoLeader"/>.</param>
 /// <param name="LeaderEpoch">Grows by one with each change of leader.</param>
 /// <param name="PartitionEpoch">Grows by one with each change of anything here; guards concurrent ISR changes.</param>
-/// <param name="Directories">For each replica the id of the log directory that holds it, all zero while unassigned.</param>
+/// <param name="Directories">
+/// For each replica the id of the log directory that holds it, all zero while unassigned.
+/// </param>
 public sealed record PartitionRegistration(
     ImmutableArray<int> Replicas,
     ImmutableArray<Guid> Directories,
@@ -91,7 +97,8 @@ public sealed record PartitionRegistration(
     public sbyte LeaderRecoveryState { get; init; }
 
     /// <summary>
-    /// The replicas that hold all committed records: the ISR and the eligible replicas. Without any, the last known leader, which may lack some.
+    /// The replicas that hold all committed records: the ISR and the eligible replicas. Without any, the last known
+    /// leader, which may lack some.
     /// </summary>
     public ImmutableArray<int> Holders
     {
@@ -102,7 +109,9 @@ public sealed record PartitionRegistration(
         }
     }
 
-    /// <summary>The directory that holds a broker's replica; unassigned where it is not known, or the broker has none.</summary>
+    /// <summary>
+    /// The directory that holds a broker's replica; unassigned where it is not known, or the broker has none.
+    /// </summary>
     public Guid DirectoryOf(int brokerId)
     {
         var index = Replicas.IndexOf(brokerId);
@@ -127,7 +136,9 @@ public sealed record BrokerRegistration(
     /// <summary>The feature levels that the broker supports.</summary>
     public ImmutableArray<FeatureRange> Features { get; init; } = [];
 
-    /// <summary>The ids of the log directories that take no new replicas, as the broker reported them (KIP-1066).</summary>
+    /// <summary>
+    /// The ids of the log directories that take no new replicas, as the broker reported them (KIP-1066).
+    /// </summary>
     public ImmutableArray<Guid> CordonedDirectories { get; init; } = [];
 
     /// <summary>Whether all log directories are cordoned, so that the broker gets no new replicas.</summary>
@@ -142,7 +153,8 @@ public sealed record BrokerRegistration(
         && (directory == DirectoryIds.Unassigned || directory == DirectoryIds.Migrating
             || LogDirectories.IsEmpty || LogDirectories.Contains(directory));
 
-    public BrokerEndPoint? EndPoint(string listenerName) => EndPoints.FirstOrDefault(endPoint => endPoint.ListenerName == listenerName);
+    public BrokerEndPoint? EndPoint(string listenerName) =>
+        EndPoints.FirstOrDefault(endPoint => endPoint.ListenerName == listenerName);
 }
 
 /// <summary>The levels of one feature that a broker supports, both inclusive.</summary>
@@ -152,7 +164,10 @@ public sealed record FeatureRange(string Name, short Min, short Max);
 /// <param name="SecurityProtocol">Kafka's number: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.</param>
 public sealed record BrokerEndPoint(string ListenerName, string Host, int Port, short SecurityProtocol)
 {
-    /// <summary>The name under which a broker registers its address for other nodes (Akka remoting); no listener for clients may have it.</summary>
+    /// <summary>
+    /// The name under which a broker registers its address for other nodes (Akka remoting); no listener for clients may
+    /// have it.
+    /// </summary>
     public const string ClusterListener = "CLUSTER";
 }
 
@@ -172,7 +187,8 @@ public readonly record struct ConfigResource(ConfigResourceType Type, string Nam
 {
     public static ConfigResource Topic(string name) => new(ConfigResourceType.Topic, name);
 
-    public static ConfigResource Broker(int id) => new(ConfigResourceType.Broker, id.ToString(System.Globalization.CultureInfo.InvariantCulture));
+    public static ConfigResource Broker(int id) =>
+        new(ConfigResourceType.Broker, id.ToString(System.Globalization.CultureInfo.InvariantCulture));
 
     public static ConfigResource AllBrokers { get; } = new(ConfigResourceType.Broker, "");
 }

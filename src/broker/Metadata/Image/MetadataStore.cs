@@ -11,7 +11,9 @@ public sealed record ImageChange(
     IReadOnlyCollection<TopicImage> DeletedTopics,
     IReadOnlyCollection<ConfigResource> ChangedConfigs);
 
-/// <summary>This node's copy of the committed metadata. Applies the log and notifies observers of each change.</summary>
+/// <summary>
+/// This node's copy of the committed metadata. Applies the log and notifies observers of each change.
+/// </summary>
 /// <remarks>Only the metadata log's thread writes. Any thread may read, without a lock.</remarks>
 public sealed class MetadataStore
 {
@@ -26,12 +28,15 @@ public sealed class MetadataStore
     public MetadataImage Current => Volatile.Read(ref _current);
 
     /// <summary>
-    /// Calls <paramref name="observer"/> after each change, in order, on the log's thread. The observer must hand work off and return quickly.
+    /// Calls <paramref name="observer"/> after each change, in order, on the log's thread. The observer must hand work
+    /// off and return quickly.
     /// </summary>
-    public void Observe(Action<ImageChange> observer) => ImmutableInterlocked.Update(ref _observers, list => list.Add(observer));
+    public void Observe(Action<ImageChange> observer) =>
+        ImmutableInterlocked.Update(ref _observers, list => list.Add(observer));
 
     /// <summary>
-    /// Like <see cref="Observe"/>, but a first call reports all existing topics as changed. No change comes before that call or is missed after it.
+    /// Like <see cref="Observe"/>, but a first call reports all existing topics as changed. No change comes before that
+    /// call or is missed after it.
     /// </summary>
     public void ObserveAll(Action<ImageChange> observer)
     {
@@ -42,7 +47,9 @@ public sealed class MetadataStore
         }
     }
 
-    /// <summary>Completes when the metadata up to an offset is applied here, and all observers have been notified.</summary>
+    /// <summary>
+    /// Completes when the metadata up to an offset is applied here, and all observers have been notified.
+    /// </summary>
     public Task WhenAppliedAsync(long offset)
     {
         lock (_waitingLock)

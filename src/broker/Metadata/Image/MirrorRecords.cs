@@ -8,7 +8,10 @@ using AllConfigs = System.Collections.Immutable.ImmutableDictionary<
 
 namespace Milena.Metadata.Image;
 
-/// <summary>How mirrors are stored: as the settings of broker resources that no request can name. Nodes of all versions read such records.</summary>
+/// <summary>
+/// How mirrors are stored: as the settings of broker resources that no request can name. Nodes of all versions read
+/// such records.
+/// </summary>
 internal static class MirrorRecords
 {
     private const string MirrorPrefix = "mirror:";
@@ -23,7 +26,8 @@ internal static class MirrorRecords
     private const int OffsetsPerValue = 1000;
 
     /// <summary>The mirrors after a change of some resources.</summary>
-    public static MirrorsImage Read(MirrorsImage before, IReadOnlyCollection<ConfigResource> changed, AllConfigs configs)
+    public static MirrorsImage Read(
+        MirrorsImage before, IReadOnlyCollection<ConfigResource> changed, AllConfigs configs)
     {
         if (changed.Count == 0)
         {
@@ -36,7 +40,9 @@ internal static class MirrorRecords
         foreach (var name in FindNamesWithPrefix(changed, MirrorPrefix))
         {
             var old = mirrors.GetValueOrDefault(name);
-            var mirror = configs.TryGetValue(GetMirrorResource(name), out var values) ? ReadMirror(name, values, old) : null;
+            var mirror = configs.TryGetValue(GetMirrorResource(name), out var values)
+                ? ReadMirror(name, values, old)
+                : null;
             mirrors = mirror is null ? mirrors.Remove(name) : mirrors.SetItem(name, mirror);
             if (old?.IsPaused != mirror?.IsPaused)
             {
@@ -47,7 +53,9 @@ internal static class MirrorRecords
 
         foreach (var id in stale)
         {
-            topics = configs.TryGetValue(GetTopicResource(id), out var values) ? topics.SetItem(id, ReadTopic(id, values, mirrors)) : topics.Remove(id);
+            topics = configs.TryGetValue(GetTopicResource(id), out var values)
+                ? topics.SetItem(id, ReadTopic(id, values, mirrors))
+                : topics.Remove(id);
         }
 
         var epochs = before.FirstEpochs;
@@ -67,21 +75,37 @@ internal static class MirrorRecords
     }
 
     public static bool IsOfMirrors(ConfigResource resource) => resource.Type == ConfigResourceType.Broker
-        && Array.Exists([MirrorPrefix, TopicPrefix, EpochsPrefix], prefix => resource.Name.StartsWith(prefix, StringComparison.Ordinal));
+        && Array.Exists(
+            [MirrorPrefix, TopicPrefix, EpochsPrefix],
+            prefix => resource.Name.StartsWith(prefix, StringComparison.Ordinal));
 
-    /// <summary>The records that begin a new leader epoch in each partition, and store it in <see cref="MirrorsImage.FirstEpochs"/>.</summary>
-    /// <remarks>A follower copies nothing of an epoch before it knows that epoch, and so knows in time whose batches it gets.</remarks>
-    /// <param name="minEpoch">The leader epoch to which earlier records of the same append have raised the partitions.</param>
+    /// <summary>
+    /// The records that begin a new leader epoch in each partition, and store it in
+    /// <see cref="MirrorsImage.FirstEpochs"/>.
+    /// </summary>
+    /// <remarks>
+    /// A follower copies nothing of an epoch before it knows that epoch, and so knows in time whose batches it gets.
+    /// </remarks>
+    /// <param name="minEpoch">
+    /// The leader epoch to which earlier records of the same append have raised the partitions.
+    /// </param>
     public static IEnumerable<IMessage> BumpLeaderEpochs(MetadataImage image, TopicImage topic, int minEpoch) =>
     [
-        .. CreateChangeRecords(image, GetEpochsResource(topic.Id), WriteList(topic.Partitions.Select(partition => Math.Max(partition.LeaderEpoch, minEpoch) + 1L))),
+        .. CreateChangeRecords(
+            image,
+            GetEpochsResource(topic.Id),
+            WriteList(topic.Partitions.Select(partition => Math.Max(partition.LeaderEpoch, minEpoch) + 1L))),
         .. topic.Partitions.Select(
-            (partition, index) => new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }),
+            (partition, index) =>
+                new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }),
     ];
 
-    public static IEnumerable<IMessage> RemoveEpochs(MetadataImage image, Guid topicId) => CreateChangeRecords(image, GetEpochsResource(topicId), []);
+    public static IEnumerable<IMessage> RemoveEpochs(MetadataImage image, Guid topicId) =>
+        CreateChangeRecords(image, GetEpochsResource(topicId), []);
 
-    /// <summary>The record that adds a forced switch to the topic's own settings, where it outlives the mirror.</summary>
+    /// <summary>
+    /// The record that adds a forced switch to the topic's own settings, where it outlives the mirror.
+    /// </summary>
     public static IMessage Fork(MetadataImage image, string topic, DateTimeOffset time, IEnumerable<long> startOffsets)
     {
         var resource = new ConfigResource(ConfigResourceType.Topic, topic);
@@ -90,63 +114,80 @@ internal static class MirrorRecords
     }
 
     /// <summary>The records that store a mirror.</summary>
-    public static IEnumerable<IMessage> Write(MetadataImage image, MirrorImage mirror) => CreateChangeRecords(image, GetMirrorResource(mirror.Name),
-    [
-        ("cluster", mirror.SourceClusterId),
-        ("paused", FormatFlag(mirror.IsPaused)),
-        .. mirror.Settings.All.Select(setting => (SettingPrefix + setting.Key, (string?)setting.Value)),
-        .. mirror.Deleted.Select(topic => (DeletedPrefix + topic, FormatFlag(true))),
-        .. mirror.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
-    ]);
+    public static IEnumerable<IMessage> Write(MetadataImage image, MirrorImage mirror) =>
+        CreateChangeRecords(image, GetMirrorResource(mirror.Name),
+        [
+            ("cluster", mirror.SourceClusterId),
+            ("paused", FormatFlag(mirror.IsPaused)),
+            .. mirror.Settings.All.Select(setting => (SettingPrefix + setting.Key, (string?)setting.Value)),
+            .. mirror.Deleted.Select(topic => (DeletedPrefix + topic, FormatFlag(true))),
+            .. mirror.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
+        ]);
 
     /// <summary>The record that sets or removes one mark of a mirror, which may have thousands.</summary>
-    public static IMessage Mark(MirrorImage mirror, string name, string? value) => CreateConfigRecord(GetMirrorResource(mirror.Name), MarkPrefix + name, value);
+    public static IMessage Mark(MirrorImage mirror, string name, string? value) =>
+        CreateConfigRecord(GetMirrorResource(mirror.Name), MarkPrefix + name, value);
 
     /// <summary>The records that store a topic.</summary>
     /// <param name="isPaused">Whether the topic itself is paused; null leaves that as it is.</param>
-    public static IEnumerable<IMessage> Write(MetadataImage image, MirroredTopic topic, bool? isPaused = null) => CreateChangeRecords(image, GetTopicResource(topic.Id),
-    [
-        ("mirror", topic.Mirror),
-        ("name", topic.Name),
-        ("source", topic.SourceTopicId.ToString("N")),
-        ("state", FormatNumber((long)topic.State)),
-        ("epoch", FormatNumber(topic.Epoch)),
-        ("since", FormatNumber(topic.Since.ToUnixTimeMilliseconds())),
-        ("forced", FormatFlag(topic.IsForced)),
-        ("paused", FormatFlag(isPaused ?? image.ConfigOf(GetTopicResource(topic.Id)).ContainsKey("paused"))),
-        ("note", topic.Note),
-        .. WriteList(topic.SwitchOffsets),
-        .. topic.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
-    ]);
+    public static IEnumerable<IMessage> Write(MetadataImage image, MirroredTopic topic, bool? isPaused = null) =>
+        CreateChangeRecords(image, GetTopicResource(topic.Id),
+        [
+            ("mirror", topic.Mirror),
+            ("name", topic.Name),
+            ("source", topic.SourceTopicId.ToString("N")),
+            ("state", FormatNumber((long)topic.State)),
+            ("epoch", FormatNumber(topic.Epoch)),
+            ("since", FormatNumber(topic.Since.ToUnixTimeMilliseconds())),
+            ("forced", FormatFlag(topic.IsForced)),
+            ("paused", FormatFlag(isPaused ?? image.ConfigOf(GetTopicResource(topic.Id)).ContainsKey("paused"))),
+            ("note", topic.Note),
+            .. WriteList(topic.SwitchOffsets),
+            .. topic.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
+        ]);
 
-    public static IEnumerable<IMessage> Remove(MetadataImage image, MirrorImage mirror) => CreateChangeRecords(image, GetMirrorResource(mirror.Name), []);
+    public static IEnumerable<IMessage> Remove(MetadataImage image, MirrorImage mirror) =>
+        CreateChangeRecords(image, GetMirrorResource(mirror.Name), []);
 
-    public static IEnumerable<IMessage> Remove(MetadataImage image, MirroredTopic topic) => CreateChangeRecords(image, GetTopicResource(topic.Id), []);
+    public static IEnumerable<IMessage> Remove(MetadataImage image, MirroredTopic topic) =>
+        CreateChangeRecords(image, GetTopicResource(topic.Id), []);
 
     private static ConfigResource GetMirrorResource(string name) => new(ConfigResourceType.Broker, MirrorPrefix + name);
 
-    private static ConfigResource GetTopicResource(Guid id) => new(ConfigResourceType.Broker, TopicPrefix + id.ToString("N"));
+    private static ConfigResource GetTopicResource(Guid id) =>
+        new(ConfigResourceType.Broker, TopicPrefix + id.ToString("N"));
 
-    private static ConfigResource GetEpochsResource(Guid id) => new(ConfigResourceType.Broker, EpochsPrefix + id.ToString("N"));
+    private static ConfigResource GetEpochsResource(Guid id) =>
+        new(ConfigResourceType.Broker, EpochsPrefix + id.ToString("N"));
 
     /// <summary>A number for each partition.</summary>
-    private static IEnumerable<(string Name, string? Value)> WriteList(IEnumerable<long> numbers) => numbers.Chunk(OffsetsPerValue)
-        .Select((chunk, index) => (OffsetsPrefix + FormatNumber(index).PadLeft(6, '0'), (string?)string.Join(',', chunk.Select(FormatNumber))));
+    private static IEnumerable<(string Name, string? Value)> WriteList(IEnumerable<long> numbers) =>
+        numbers.Chunk(OffsetsPerValue)
+            .Select(
+                (chunk, index) => (OffsetsPrefix + FormatNumber(index).PadLeft(6, '0'),
+                    (string?)string.Join(',', chunk.Select(FormatNumber))));
 
     private static IEnumerable<long> ReadList(ImmutableSortedDictionary<string, string> values) =>
-        GetValuesWithPrefix(values, OffsetsPrefix).OrderBy(chunk => ParseNumber(chunk.Key)).SelectMany(chunk => chunk.Value.Split(',')).Select(ParseNumber);
+        GetValuesWithPrefix(values, OffsetsPrefix)
+            .OrderBy(chunk => ParseNumber(chunk.Key))
+            .SelectMany(chunk => chunk.Value.Split(','))
+            .Select(ParseNumber);
 
     private static IEnumerable<string> FindNamesWithPrefix(IEnumerable<ConfigResource> resources, string prefix) =>
         from resource in resources
         where resource.Type == ConfigResourceType.Broker && resource.Name.StartsWith(prefix, StringComparison.Ordinal)
         select resource.Name[prefix.Length..];
 
-    private static MirrorImage ReadMirror(string name, ImmutableSortedDictionary<string, string> values, MirrorImage? old)
+    private static MirrorImage ReadMirror(
+        string name, ImmutableSortedDictionary<string, string> values, MirrorImage? old)
     {
         // Settings that have not changed keep their compiled patterns.
         var settings = new MirrorSettings(GetValuesWithPrefix(values, SettingPrefix));
         return new MirrorImage(
-            name, settings.Equals(old?.Settings) ? old.Settings : settings, values.GetValueOrDefault("cluster", ""), values.ContainsKey("paused"))
+            name,
+            settings.Equals(old?.Settings) ? old.Settings : settings,
+            values.GetValueOrDefault("cluster", ""),
+            values.ContainsKey("paused"))
         {
             Deleted = GetValuesWithPrefix(values, DeletedPrefix).Keys.ToImmutableSortedSet(StringComparer.Ordinal),
             Marks = GetValuesWithPrefix(values, MarkPrefix),
@@ -175,11 +216,13 @@ internal static class MirrorRecords
         };
     }
 
-    private static ImmutableDictionary<string, string> GetValuesWithPrefix(ImmutableSortedDictionary<string, string> values, string prefix) =>
+    private static ImmutableDictionary<string, string> GetValuesWithPrefix(
+        ImmutableSortedDictionary<string, string> values, string prefix) =>
         values.Where(value => value.Key.StartsWith(prefix, StringComparison.Ordinal))
             .ToImmutableDictionary(value => value.Key[prefix.Length..], value => value.Value);
 
-    private static IEnumerable<IMessage> CreateChangeRecords(MetadataImage image, ConfigResource resource, IEnumerable<(string Name, string? Value)> values)
+    private static IEnumerable<IMessage> CreateChangeRecords(
+        MetadataImage image, ConfigResource resource, IEnumerable<(string Name, string? Value)> values)
     {
         var stored = image.ConfigOf(resource);
         var wanted = values.ToDictionary(value => value.Name, value => value.Value);

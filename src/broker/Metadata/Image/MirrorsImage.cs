@@ -3,11 +3,16 @@ using Milena.Wire;
 
 namespace Milena.Metadata.Image;
 
-/// <summary>The mirrors of other clusters, and their topics. An image keeps this instance until something in it changes.</summary>
+/// <summary>
+/// The mirrors of other clusters, and their topics. An image keeps this instance until something in it changes.
+/// </summary>
 /// <param name="Topics">By their ids in this cluster.</param>
-public sealed record MirrorsImage(ImmutableDictionary<string, MirrorImage> ByName, ImmutableDictionary<Guid, MirroredTopic> Topics)
+public sealed record MirrorsImage(
+    ImmutableDictionary<string, MirrorImage> ByName, ImmutableDictionary<Guid, MirroredTopic> Topics)
 {
-    /// <summary>A broker that registers this feature keeps mirrored topics read-only, and fetches their records.</summary>
+    /// <summary>
+    /// A broker that registers this feature keeps mirrored topics read-only, and fetches their records.
+    /// </summary>
     public const string Feature = "milena.mirrors";
 
     public static MirrorsImage Empty { get; } = new([], []);
@@ -17,8 +22,9 @@ public sealed record MirrorsImage(ImmutableDictionary<string, MirrorImage> ByNam
     public MirroredTopic? Find(Guid topicId) => Topics.IsEmpty ? null : Topics.GetValueOrDefault(topicId);
 
     /// <summary>
-    /// By topic id and partition, the leader epoch with which a topic last changed hands: at a switch, or when it was handed back. Kept as long as
-    /// the topic, also without its mirror, because its logs still hold batches of the source's producers.
+    /// By topic id and partition, the leader epoch with which a topic last changed hands: at a switch, or when it was
+    /// handed back. Kept as long as the topic, also without its mirror, because its logs still hold batches of the
+    /// source's producers.
     /// </summary>
     public ImmutableDictionary<Guid, ImmutableArray<int>> FirstEpochs { get; init; } = [];
 
@@ -47,7 +53,8 @@ public sealed record MirrorImage(string Name, MirrorSettings Settings, string So
 /// <param name="Epoch">Grows by one with each change of <paramref name="State"/>.</param>
 /// <param name="IsForced">Whether its switch does not ask the source.</param>
 /// <param name="IsPaused">Whether it or its mirror is paused.</param>
-public sealed record MirroredTopic(Guid Id, string Mirror, Guid SourceTopicId, MirrorState State, int Epoch, bool IsForced, bool IsPaused)
+public sealed record MirroredTopic(
+    Guid Id, string Mirror, Guid SourceTopicId, MirrorState State, int Epoch, bool IsForced, bool IsPaused)
 {
     public string Name { get; init; } = "";
 
@@ -80,10 +87,21 @@ public interface IMirrorProgress
 /// <param name="HeardAgo">Since the source last responded for the partition without an error; null for never.</param>
 /// <param name="CaughtUpAgo">Since the partition last had all that the source had; null for never.</param>
 /// <param name="Error">Why the partition does not follow, in one sentence without secrets.</param>
-/// <param name="SealedEpoch">The <see cref="MirroredTopic.Epoch"/> of the sealing in which the end became final and committed; else -1.</param>
+/// <param name="SealedEpoch">
+/// The <see cref="MirroredTopic.Epoch"/> of the sealing in which the end became final and committed; else -1.
+/// </param>
 public sealed record PartitionProgress(
-    long SourceEndOffset, long EndOffset, bool HasOpenTransaction, TimeSpan? HeardAgo, TimeSpan? CaughtUpAgo, string? Error, int SealedEpoch)
+    long SourceEndOffset,
+    long EndOffset,
+    bool HasOpenTransaction,
+    TimeSpan? HeardAgo,
+    TimeSpan? CaughtUpAgo,
+    string? Error,
+    int SealedEpoch)
 {
-    /// <summary>The last thing that this leader has found worth knowing, such as records that the source deleted before they were copied.</summary>
+    /// <summary>
+    /// The last thing that this leader has found worth knowing, such as records that the source deleted before they
+    /// were copied.
+    /// </summary>
     public string? Notice { get; init; }
 }

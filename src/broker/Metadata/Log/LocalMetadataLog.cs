@@ -6,8 +6,12 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Log;
 
-/// <summary>A metadata quorum of one: the log is this node's alone, and a record is committed when it has reached the disk.</summary>
-/// <remarks>It leads from its start, in an epoch one above the last one that its log or its newest snapshot knows.</remarks>
+/// <summary>
+/// A metadata quorum of one: the log is this node's alone, and a record is committed when it has reached the disk.
+/// </summary>
+/// <remarks>
+/// It leads from its start, in an epoch one above the last one that its log or its newest snapshot knows.
+/// </remarks>
 public sealed class LocalMetadataLog : IMetadataLog
 {
     private sealed record Appended(IReadOnlyList<IMessage> Records, long LastOffset, int Bytes);
@@ -20,7 +24,8 @@ public sealed class LocalMetadataLog : IMetadataLog
     // The log allows one writer at a time, but a snapshot rolls and trims it while the controller appends.
     private readonly Lock _writing = new();
 
-    // Guards the queue of appends. A monitor, because a BlockingCollection yields many time slices on a busy machine before it sleeps.
+    // Guards the queue of appends. A monitor, because a BlockingCollection yields many time slices on a busy machine
+    // before it sleeps.
     private readonly object _gate = new();
 
     private volatile bool _hasEnded;
@@ -46,9 +51,12 @@ public sealed class LocalMetadataLog : IMetadataLog
 
     public long BytesSinceSnapshot => Interlocked.Read(ref _bytesSinceSnapshot);
 
-    /// <param name="directory">The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.</param>
+    /// <param name="directory">
+    /// The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.
+    /// </param>
     /// <exception cref="LogIOException">The disk refused.</exception>
-    public static LocalMetadataLog Open(LogDirectory directory, LogEnvironment environment, MetadataLogSettings settings)
+    public static LocalMetadataLog Open(
+        LogDirectory directory, LogEnvironment environment, MetadataLogSettings settings)
     {
         var history = MetadataHistory.Open(directory.FullPath, directory.WasCleanShutdown, environment, settings);
         return new LocalMetadataLog(history.Log, environment, history);
@@ -180,14 +188,19 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>After a disk error or a record that cannot be applied, this node's image no longer advances, so the node must not lead.</summary>
+    /// <summary>
+    /// After a disk error or a record that cannot be applied, this node's image no longer advances, so the node must
+    /// not lead.
+    /// </summary>
     private void Resign(IMetadataLogListener listener, Exception cause)
     {
         StopAcceptingAppends();
         listener.LostLeadership(cause);
     }
 
-    /// <summary>One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.</summary>
+    /// <summary>
+    /// One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.
+    /// </summary>
     private void RunCommitLoop(IMetadataLogListener listener)
     {
         while (TakeAppended() is { Length: > 0 } batch)
@@ -237,22 +250,26 @@ public sealed class LocalMetadataLog : IMetadataLog
             }
         }
 
-        LogReplay.Run(_log, Math.Max(from, _log.LogStartOffset), _log.LogEndOffset, (in RecordBatchHeader header, in RecordView record) =>
-        {
-            if (header.BaseOffset != current.BaseOffset)
+        LogReplay.Run(
+            _log,
+            Math.Max(from, _log.LogStartOffset),
+            _log.LogEndOffset,
+            (in RecordBatchHeader header, in RecordView record) =>
             {
-                NotifyListener();
-            }
+                if (header.BaseOffset != current.BaseOffset)
+                {
+                    NotifyListener();
+                }
 
-            current = header;
-            if (!MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded))
-            {
-                throw new InvalidDataException(
-                    $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read.");
-            }
+                current = header;
+                if (!MetadataRecords.TryDecode(record.Value.ToArray(), out var decoded))
+                {
+                    throw new InvalidDataException(
+                        $"The metadata log holds a record at offset {header.BaseOffset + record.OffsetDelta} that this version cannot read.");
+                }
 
-            decided.Add(decoded);
-        });
+                decided.Add(decoded);
+            });
         NotifyListener();
         _epoch = Math.Max(_epoch, _log.LeaderEpochs.Latest ?? 0);
     }

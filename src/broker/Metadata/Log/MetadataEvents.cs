@@ -5,7 +5,9 @@ namespace Milena.Metadata.Log;
 /// <summary>What the metadata log writes to the program's log.</summary>
 internal static partial class MetadataEvents
 {
-    [LoggerMessage(Level = LogLevel.Information, Message = "Metadata snapshot {File} of {Topics} topics written: {Bytes} bytes in {Elapsed}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Metadata snapshot {File} of {Topics} topics written: {Bytes} bytes in {Elapsed}")]
     public static partial void SnapshotWritten(ILogger logger, string file, int topics, long bytes, TimeSpan elapsed);
 
     [LoggerMessage(

@@ -7,10 +7,12 @@ using Milena.Storage;
 namespace Milena.Metadata.Log;
 
 /// <summary>
-/// Keeps a metadata log and its snapshots consistent: the image can always be rebuilt from a snapshot, or offset 0, and the log after it.
+/// Keeps a metadata log and its snapshots consistent: the image can always be rebuilt from a snapshot, or offset 0, and
+/// the log after it.
 /// </summary>
 /// <remarks>
-/// Only the log's writer may call the methods that change the log: <see cref="Restore"/>, <see cref="ResetTo"/>, <see cref="TryDropOldest"/>.
+/// Only the log's writer may call the methods that change the log: <see cref="Restore"/>, <see cref="ResetTo"/>,
+/// <see cref="TryDropOldest"/>.
 /// </remarks>
 internal sealed class MetadataHistory
 {
@@ -18,7 +20,8 @@ internal sealed class MetadataHistory
     private readonly LogEnvironment _environment;
     private readonly MetadataLogSettings _settings;
 
-    private MetadataHistory(Storage.Log log, SnapshotFolder snapshots, LogEnvironment environment, MetadataLogSettings settings)
+    private MetadataHistory(
+        Storage.Log log, SnapshotFolder snapshots, LogEnvironment environment, MetadataLogSettings settings)
     {
         Log = log;
         _snapshots = snapshots;
@@ -30,13 +33,18 @@ internal sealed class MetadataHistory
 
     public SnapshotFolder Snapshots => _snapshots;
 
-    public static string FolderIn(string directory) => Path.Combine(directory, new TopicPartition(TopicNames.ClusterMetadata, 0).ToString());
+    public static string FolderIn(string directory) =>
+        Path.Combine(directory, new TopicPartition(TopicNames.ClusterMetadata, 0).ToString());
 
-    /// <param name="directory">The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.</param>
+    /// <param name="directory">
+    /// The log directory that holds <c>__cluster_metadata-0</c>. The folder is created if missing.
+    /// </param>
     /// <exception cref="LogIOException">The disk refused.</exception>
-    public static MetadataHistory Open(string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
+    public static MetadataHistory Open(
+        string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
     {
-        // Records may be deleted only below a snapshot, so the log's own retention is off. Deleted files have no readers, so they need no delay.
+        // Records may be deleted only below a snapshot, so the log's own retention is off. Deleted files have no
+        // readers, so they need no delay.
         var logSettings = new LogSettings
         {
             SegmentBytes = settings.SegmentBytes,
@@ -51,7 +59,8 @@ internal sealed class MetadataHistory
     }
 
     /// <summary>
-    /// Returns the newest intact snapshot and makes the log continue from it. Null if there is none and the log is the whole history.
+    /// Returns the newest intact snapshot and makes the log continue from it. Null if there is none and the log is the
+    /// whole history.
     /// </summary>
     /// <exception cref="LogIOException">The disk refused.</exception>
     /// <exception cref="InvalidDataException">
@@ -71,8 +80,9 @@ internal sealed class MetadataHistory
 
         if (snapshot is not null && !LogMatchesSnapshot(snapshot.Id))
         {
-            // Corruption or a crash cut off the log's end, or a crash came before a fetched snapshot replaced a diverged log. Discarding the log is
-            // safe: the snapshot holds all committed records up to its end, and the later records of a diverged log can never be committed.
+            // Corruption or a crash cut off the log's end, or a crash came before a fetched snapshot replaced a
+            // diverged log. Discarding the log is safe: the snapshot holds all committed records up to its end, and the
+            // later records of a diverged log can never be committed.
             MetadataEvents.LogIsNotTheSnapshots(_environment.Logger, Log.LogEndOffset, endOffset);
             ResetTo(snapshot.Id);
         }
@@ -80,12 +90,16 @@ internal sealed class MetadataHistory
         return snapshot;
     });
 
-    /// <summary>Empties the log and restarts it at the end of a durable snapshot, which replaces the log and all older snapshots.</summary>
+    /// <summary>
+    /// Empties the log and restarts it at the end of a durable snapshot, which replaces the log and all older
+    /// snapshots.
+    /// </summary>
     public void ResetTo(SnapshotId snapshot)
     {
         if (Log.LogEndOffset > snapshot.EndOffset)
         {
-            // First delete the records above the snapshot, durably. Otherwise a crash could leave only them, with a gap in the history.
+            // First delete the records above the snapshot, durably. Otherwise a crash could leave only them, with a gap
+            // in the history.
             Log.TruncateTo(snapshot.EndOffset);
             Log.DeleteFilesDue();
             SyncDropped();
@@ -112,12 +126,14 @@ internal sealed class MetadataHistory
         var began = _environment.Clock.GetTimestamp();
         _snapshots.Write(id, ReadTimestampAt(image.Offset), ImageRecords.Of(image), voters);
         var elapsed = _environment.Clock.GetElapsedTime(began);
-        MetadataEvents.SnapshotWritten(_environment.Logger, id.FileName, image.TopicsById.Count, _snapshots.LengthOf(id), elapsed);
+        MetadataEvents.SnapshotWritten(
+            _environment.Logger, id.FileName, image.TopicsById.Count, _snapshots.LengthOf(id), elapsed);
         return id;
     }
 
     /// <summary>
-    /// Deletes the oldest part of the history while the history is too large or too old and a later snapshot can replace that part.
+    /// Deletes the oldest part of the history while the history is too large or too old and a later snapshot can
+    /// replace that part.
     /// </summary>
     public void Retain()
     {
@@ -151,22 +167,28 @@ internal sealed class MetadataHistory
         return true;
     }
 
-    /// <summary>Makes the deletions durable before the next ones, so that a crash cannot leave a gap in the middle of the history.</summary>
+    /// <summary>
+    /// Makes the deletions durable before the next ones, so that a crash cannot leave a gap in the middle of the
+    /// history.
+    /// </summary>
     public void SyncDropped() => _environment.Disk.SyncFolder(Log.Folder);
 
     /// <summary>
-    /// Whether the log matches the snapshot. Two logs with a record of the same epoch at the same offset are equal up to that offset.
+    /// Whether the log matches the snapshot. Two logs with a record of the same epoch at the same offset are equal up
+    /// to that offset.
     /// </summary>
     private bool LogMatchesSnapshot(SnapshotId snapshot)
     {
         if (Log.LogStartOffset == snapshot.EndOffset)
         {
-            // The log starts at the snapshot's end, so check its first record: a leader that has the snapshot's last record never
-            // writes in an earlier epoch.
-            return Log.LogEndOffset == snapshot.EndOffset || ReadHeaderAt(snapshot.EndOffset)?.LeaderEpoch >= snapshot.Epoch;
+            // The log starts at the snapshot's end, so check its first record: a leader that has the snapshot's last
+            // record never writes in an earlier epoch.
+            return Log.LogEndOffset == snapshot.EndOffset
+                || ReadHeaderAt(snapshot.EndOffset)?.LeaderEpoch >= snapshot.Epoch;
         }
 
-        return Log.LogEndOffset >= snapshot.EndOffset && ReadHeaderAt(snapshot.EndOffset - 1)?.LeaderEpoch == snapshot.Epoch;
+        return Log.LogEndOffset >= snapshot.EndOffset
+            && ReadHeaderAt(snapshot.EndOffset - 1)?.LeaderEpoch == snapshot.Epoch;
     }
 
     private Snapshot? ReadNewestIntactSnapshot(Snapshot? alreadyRead)
@@ -200,16 +222,22 @@ internal sealed class MetadataHistory
         }
 
         var now = _environment.Clock.GetUtcNow().ToUnixTimeMilliseconds();
-        return _settings.MaxRetentionMs >= 0 && _snapshots.TryReadTimestamp(next) is { } written && now - written > _settings.MaxRetentionMs;
+        return _settings.MaxRetentionMs >= 0
+            && _snapshots.TryReadTimestamp(next) is { } written
+            && now - written > _settings.MaxRetentionMs;
     }
 
-    private long ReadTimestampAt(long offset) => ReadHeaderAt(offset)?.MaxTimestamp ?? _environment.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+    private long ReadTimestampAt(long offset) =>
+        ReadHeaderAt(offset)?.MaxTimestamp ?? _environment.Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     private RecordBatchHeader? ReadHeaderAt(long offset)
     {
         using var slice = Log.Read(offset, long.MaxValue, RecordBatchHeader.Size, atLeastOneBatch: true, out _);
         Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
-        return slice?.Read(0, bytes) == bytes.Length && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None ? header : null;
+        return slice?.Read(0, bytes) == bytes.Length
+            && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None
+            ? header
+            : null;
     }
 
     private T RunReportingDiskErrors<T>(Func<T> function)

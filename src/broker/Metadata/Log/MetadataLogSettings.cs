@@ -3,7 +3,10 @@ using Milena.Settings;
 
 namespace Milena.Metadata.Log;
 
-/// <summary>How the metadata log is cut into files, when it is snapshotted, and how much history it keeps. Kafka's names and defaults.</summary>
+/// <summary>
+/// How the metadata log is cut into files, when it is snapshotted, and how much history it keeps. Kafka's names and
+/// defaults.
+/// </summary>
 public sealed record MetadataLogSettings
 {
     /// <summary><c>metadata.log.segment.bytes</c>.</summary>

@@ -4,7 +4,10 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Log;
 
-/// <summary>Metadata records as Kafka frames them in a batch: a frame version of 1, the record's type and version, then its body.</summary>
+/// <summary>
+/// Metadata records as Kafka frames them in a batch: a frame version of 1, the record's type and version, then its
+/// body.
+/// </summary>
 public static class MetadataRecords
 {
     private const uint FrameVersion = 1;
@@ -44,7 +47,9 @@ public static class MetadataRecords
 
         var type = reader.ReadUnsignedVarint();
         var version = reader.ReadUnsignedVarint();
-        record = type <= (uint)short.MaxValue && version <= (uint)short.MaxValue ? TryReadRecordBody((short)type, (short)version, ref reader) : null;
+        record = type <= (uint)short.MaxValue && version <= (uint)short.MaxValue
+            ? TryReadRecordBody((short)type, (short)version, ref reader)
+            : null;
         // A later version may have given the same bytes another meaning.
         return record is not null && reader.IsAtEnd && version <= GetTypeAndVersion(record).Version;
     }
@@ -60,13 +65,19 @@ public static class MetadataRecords
         RemoveTopicRecord.ApiKey when RemoveTopicRecord.TryRead(ref reader, version, out var read) => read,
         FeatureLevelRecord.ApiKey when FeatureLevelRecord.TryRead(ref reader, version, out var read) => read,
         ProducerIdsRecord.ApiKey when ProducerIdsRecord.TryRead(ref reader, version, out var read) => read,
-        BrokerRegistrationChangeRecord.ApiKey when BrokerRegistrationChangeRecord.TryRead(ref reader, version, out var read) => read,
-        UserScramCredentialRecord.ApiKey when UserScramCredentialRecord.TryRead(ref reader, version, out var read) => read,
-        RemoveUserScramCredentialRecord.ApiKey when RemoveUserScramCredentialRecord.TryRead(ref reader, version, out var read) => read,
-        AccessControlEntryRecord.ApiKey when AccessControlEntryRecord.TryRead(ref reader, version, out var read) => read,
-        RemoveAccessControlEntryRecord.ApiKey when RemoveAccessControlEntryRecord.TryRead(ref reader, version, out var read) => read,
+        BrokerRegistrationChangeRecord.ApiKey
+            when BrokerRegistrationChangeRecord.TryRead(ref reader, version, out var read) => read,
+        UserScramCredentialRecord.ApiKey when UserScramCredentialRecord.TryRead(ref reader, version, out var read) =>
+            read,
+        RemoveUserScramCredentialRecord.ApiKey
+            when RemoveUserScramCredentialRecord.TryRead(ref reader, version, out var read) => read,
+        AccessControlEntryRecord.ApiKey when AccessControlEntryRecord.TryRead(ref reader, version, out var read) =>
+            read,
+        RemoveAccessControlEntryRecord.ApiKey
+            when RemoveAccessControlEntryRecord.TryRead(ref reader, version, out var read) => read,
         DelegationTokenRecord.ApiKey when DelegationTokenRecord.TryRead(ref reader, version, out var read) => read,
-        RemoveDelegationTokenRecord.ApiKey when RemoveDelegationTokenRecord.TryRead(ref reader, version, out var read) => read,
+        RemoveDelegationTokenRecord.ApiKey
+            when RemoveDelegationTokenRecord.TryRead(ref reader, version, out var read) => read,
         ClientQuotaRecord.ApiKey when ClientQuotaRecord.TryRead(ref reader, version, out var read) => read,
         NoOpRecord.ApiKey when NoOpRecord.TryRead(ref reader, version, out var read) => read,
         _ => null,
@@ -83,11 +94,14 @@ public static class MetadataRecords
         RemoveTopicRecord => (RemoveTopicRecord.ApiKey, RemoveTopicRecord.HighestVersion),
         FeatureLevelRecord => (FeatureLevelRecord.ApiKey, FeatureLevelRecord.HighestVersion),
         ProducerIdsRecord => (ProducerIdsRecord.ApiKey, ProducerIdsRecord.HighestVersion),
-        BrokerRegistrationChangeRecord => (BrokerRegistrationChangeRecord.ApiKey, BrokerRegistrationChangeRecord.HighestVersion),
+        BrokerRegistrationChangeRecord =>
+            (BrokerRegistrationChangeRecord.ApiKey, BrokerRegistrationChangeRecord.HighestVersion),
         UserScramCredentialRecord => (UserScramCredentialRecord.ApiKey, UserScramCredentialRecord.HighestVersion),
-        RemoveUserScramCredentialRecord => (RemoveUserScramCredentialRecord.ApiKey, RemoveUserScramCredentialRecord.HighestVersion),
+        RemoveUserScramCredentialRecord =>
+            (RemoveUserScramCredentialRecord.ApiKey, RemoveUserScramCredentialRecord.HighestVersion),
         AccessControlEntryRecord => (AccessControlEntryRecord.ApiKey, AccessControlEntryRecord.HighestVersion),
-        RemoveAccessControlEntryRecord => (RemoveAccessControlEntryRecord.ApiKey, RemoveAccessControlEntryRecord.HighestVersion),
+        RemoveAccessControlEntryRecord =>
+            (RemoveAccessControlEntryRecord.ApiKey, RemoveAccessControlEntryRecord.HighestVersion),
         DelegationTokenRecord => (DelegationTokenRecord.ApiKey, DelegationTokenRecord.HighestVersion),
         RemoveDelegationTokenRecord => (RemoveDelegationTokenRecord.ApiKey, RemoveDelegationTokenRecord.HighestVersion),
         ClientQuotaRecord => (ClientQuotaRecord.ApiKey, ClientQuotaRecord.HighestVersion),

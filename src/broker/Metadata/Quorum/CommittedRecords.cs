@@ -4,10 +4,14 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Decodes the metadata records of committed batches. A control batch has none, but still advances the offset.</summary>
+/// <summary>
+/// Decodes the metadata records of committed batches. A control batch has none, but still advances the offset.
+/// </summary>
 internal static class CommittedRecords
 {
-    /// <exception cref="InvalidDataException">This version cannot read a record. The node must not continue without it.</exception>
+    /// <exception cref="InvalidDataException">
+    /// This version cannot read a record. The node must not continue without it.
+    /// </exception>
     public static List<IMessage> Of(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         List<IMessage> records = [];
@@ -18,7 +22,8 @@ internal static class CommittedRecords
 
         if (header.Codec != CompressionCodec.None)
         {
-            throw new InvalidDataException($"The batch at offset {header.BaseOffset} of the metadata log is compressed, as none of ours is.");
+            throw new InvalidDataException(
+                $"The batch at offset {header.BaseOffset} of the metadata log is compressed, as none of ours is.");
         }
 
         var reader = new RecordReader(batch[RecordBatchHeader.Size..]);

@@ -5,7 +5,9 @@ using Milena.Protocol;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>The quorum's control records in the metadata log: leader changes and voter sets.</summary>
-/// <remarks>Key: int16 version, int16 type. Value: the message, whose first field is the version it is written in.</remarks>
+/// <remarks>
+/// Key: int16 version, int16 type. Value: the message, whose first field is the version it is written in.
+/// </remarks>
 public static class ControlRecords
 {
     private const int KeyBytes = 4;
@@ -25,22 +27,27 @@ public static class ControlRecords
     }
 
     /// <summary>The last voter set that a control batch declares, and its offset; null when it declares none.</summary>
-    /// <exception cref="InvalidDataException">The batch holds a voters record that cannot be read: the log is corrupt.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The batch holds a voters record that cannot be read: the log is corrupt.
+    /// </exception>
     public static (long Offset, VoterSet Voters)? VotersIn(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         (long, VoterSet)? found = null;
         var reader = new RecordReader(batch[RecordBatchHeader.Size..]);
         while (reader.TryRead(out var record))
         {
-            if (record.Key.Length < KeyBytes || BinaryPrimitives.ReadInt16BigEndian(record.Key[2..]) != (short)ControlRecordType.KRaftVoters)
+            if (record.Key.Length < KeyBytes
+                || BinaryPrimitives.ReadInt16BigEndian(record.Key[2..]) != (short)ControlRecordType.KRaftVoters)
             {
                 continue;
             }
 
             var offset = header.BaseOffset + record.OffsetDelta;
-            if (!VotersRecord.TryRead(record.Value.ToArray(), VotersRecord.HighestVersion, out var read) || VoterSet.FromRecord(read) is not { } voters)
+            if (!VotersRecord.TryRead(record.Value.ToArray(), VotersRecord.HighestVersion, out var read)
+                || VoterSet.FromRecord(read) is not { } voters)
             {
-                throw new InvalidDataException($"The voters record at offset {offset} of the metadata log cannot be read.");
+                throw new InvalidDataException(
+                    $"The voters record at offset {offset} of the metadata log cannot be read.");
             }
 
             found = (offset, voters);

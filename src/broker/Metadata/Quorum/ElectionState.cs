@@ -1,7 +1,11 @@
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The durable election state of a replica: its epoch, its vote in that epoch, and the leader it knew.</summary>
-/// <param name="LeaderId">Null when unknown. Stored only for tools: a starting replica always discovers the leader again.</param>
+/// <summary>
+/// The durable election state of a replica: its epoch, its vote in that epoch, and the leader it knew.
+/// </summary>
+/// <param name="LeaderId">
+/// Null when unknown. Stored only for tools: a starting replica always discovers the leader again.
+/// </param>
 /// <param name="Voted">Null while it has not voted in the epoch.</param>
 public sealed record ElectionState(int Epoch, int? LeaderId, ReplicaKey? Voted)
 {

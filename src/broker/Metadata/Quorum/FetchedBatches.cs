@@ -6,14 +6,17 @@ namespace Milena.Metadata.Quorum;
 public static class FetchedBatches
 {
     /// <summary>
-    /// Counts the bytes of the whole batches that continue from <paramref name="endOffset"/> without a gap. A partial last batch is left out.
+    /// Counts the bytes of the whole batches that continue from <paramref name="endOffset"/> without a gap. A partial
+    /// last batch is left out.
     /// </summary>
     /// <param name="leaderEpoch">No batch can be of a later epoch than its leader's.</param>
     /// <returns>False if the bytes cannot come from a valid leader's log. None of them may be used then.</returns>
-    public static bool TryCheck(ReadOnlySpan<byte> bytes, long endOffset, int lastEpoch, int leaderEpoch, out int wholeBytes)
+    public static bool TryCheck(
+        ReadOnlySpan<byte> bytes, long endOffset, int lastEpoch, int leaderEpoch, out int wholeBytes)
     {
         wholeBytes = 0;
-        while (RecordBatchHeader.TryRead(bytes[wholeBytes..], out var header) == ErrorCode.None && header.SizeInBytes <= bytes.Length - wholeBytes)
+        while (RecordBatchHeader.TryRead(bytes[wholeBytes..], out var header) == ErrorCode.None
+            && header.SizeInBytes <= bytes.Length - wholeBytes)
         {
             var batch = bytes.Slice(wholeBytes, header.SizeInBytes);
             var continuesLog = header.BaseOffset == endOffset && header.LastOffsetDelta >= 0;

@@ -5,7 +5,8 @@ using Milena.Storage;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// What the quorum has to know of its log without reading it: offsets, epochs, the voter sets that it declares, and the newest snapshot.
+/// What the quorum has to know of its log without reading it: offsets, epochs, the voter sets that it declares, and the
+/// newest snapshot.
 /// </summary>
 /// <remarks>Follows every append and truncation at once; <see cref="FlushedOffset"/> follows the disk.</remarks>
 public sealed class LogOutline
@@ -14,7 +15,9 @@ public sealed class LogOutline
     private readonly List<EpochStart> _epochs = [];
     private readonly List<(long Offset, VoterSet Voters)> _voterSets = [];
 
-    /// <param name="configured">The voters until the log declares some: the initial voters of a new cluster, otherwise empty.</param>
+    /// <param name="configured">
+    /// The voters until the log declares some: the initial voters of a new cluster, otherwise empty.
+    /// </param>
     public LogOutline(VoterSet configured) => _configured = configured;
 
     /// <summary>Records below this offset are only in a snapshot; 0 if the log is complete.</summary>
@@ -34,21 +37,29 @@ public sealed class LogOutline
     /// <summary>The newest snapshot on this replica's disk; null when there is none.</summary>
     public SnapshotId? Snapshot { get; private set; }
 
-    /// <summary>Counts truncations, so that a flush that began before one does not vouch for what was written after it.</summary>
+    /// <summary>
+    /// Counts truncations, so that a flush that began before one does not vouch for what was written after it.
+    /// </summary>
     public int Generation { get; private set; }
 
     /// <summary>The epoch of the last record, be it in the log or just below its start; 0 for an empty log.</summary>
     public int LastEpoch => _epochs is [.., var last] ? last.Epoch : StartEpoch;
 
-    /// <summary>The latest voter set in log or snapshot, committed or not: a change takes effect when it is appended (KIP-853).</summary>
+    /// <summary>
+    /// The latest voter set in log or snapshot, committed or not: a change takes effect when it is appended (KIP-853).
+    /// </summary>
     public VoterSet Voters => _voterSets is [.., var last] ? last.Voters : _configured;
 
     /// <summary>
-    /// The offset of the record that declares <see cref="Voters"/>, or the last offset of the snapshot that does; -1 for the configured set.
+    /// The offset of the record that declares <see cref="Voters"/>, or the last offset of the snapshot that does; -1
+    /// for the configured set.
     /// </summary>
     public long VotersOffset => _voterSets is [.., var last] ? last.Offset : -1;
 
-    /// <summary>What this log held before it was damaged; null if it lost nothing, or once it is as up to date again on the disk.</summary>
+    /// <summary>
+    /// What this log held before it was damaged; null if it lost nothing, or once it is as up to date again on the
+    /// disk.
+    /// </summary>
     public LogExtent? Lost { get; private set; }
 
     /// <summary>Records that the log, as it was opened, may lack records that this replica has acknowledged.</summary>
@@ -58,7 +69,10 @@ public sealed class LogOutline
         ForgetRepairedLoss();
     }
 
-    /// <summary>What to remember, durably, before the log counts as flushed up to its end. During a repair, that is what was lost.</summary>
+    /// <summary>
+    /// What to remember, durably, before the log counts as flushed up to its end. During a repair, that is what was
+    /// lost.
+    /// </summary>
     public LogExtent ExtentOf(ReplicaKey self)
     {
         if (Lost is { } lost && !lost.IsCoveredBy(LastEpoch, EndOffset))
@@ -66,7 +80,8 @@ public sealed class LogOutline
             return lost;
         }
 
-        return new LogExtent(new EpochEnd(LastEpoch, EndOffset), [.. _epochs], Voters.Count == 1 && Voters.Contains(self));
+        return new LogExtent(
+            new EpochEnd(LastEpoch, EndOffset), [.. _epochs], Voters.Count == 1 && Voters.Contains(self));
     }
 
     /// <summary>Records that whole batches were appended to the log.</summary>
@@ -151,16 +166,22 @@ public sealed class LogOutline
     }
 
     /// <summary>
-    /// Whether the log contains all that the snapshot does. Two logs with a record of the same epoch at the same offset are equal up to that offset.
+    /// Whether the log contains all that the snapshot does. Two logs with a record of the same epoch at the same offset
+    /// are equal up to that offset.
     /// </summary>
-    public bool Holds(SnapshotId snapshot) => EndOffset >= snapshot.EndOffset && FindEpochAt(snapshot.EndOffset - 1) == snapshot.Epoch;
+    public bool Holds(SnapshotId snapshot) =>
+        EndOffset >= snapshot.EndOffset && FindEpochAt(snapshot.EndOffset - 1) == snapshot.Epoch;
 
     /// <summary>The voter set in force at an offset; null if neither log nor snapshot declares one.</summary>
     public VoterSet? VotersAt(long offset) => _voterSets.FindLast(declared => declared.Offset <= offset).Voters;
 
-    /// <summary>Whether the replica is in the configured set, or in a set declared below the offset, as far as log and snapshot go back.</summary>
+    /// <summary>
+    /// Whether the replica is in the configured set, or in a set declared below the offset, as far as log and snapshot
+    /// go back.
+    /// </summary>
     public bool WasVoter(ReplicaKey key, long endOffset) =>
-        _configured.Contains(key) || _voterSets.Exists(declared => declared.Offset < endOffset && declared.Voters.Contains(key));
+        _configured.Contains(key)
+        || _voterSets.Exists(declared => declared.Offset < endOffset && declared.Voters.Contains(key));
 
     /// <summary>The largest epoch of this log that is not above <paramref name="epoch"/>, and where it ends.</summary>
     public EpochEnd EndOf(int epoch)
@@ -177,18 +198,25 @@ public sealed class LogOutline
         return new EpochEnd(Math.Min(epoch, StartEpoch), _epochs is [var first, ..] ? first.StartOffset : EndOffset);
     }
 
-    /// <summary>Whether a replica whose log ends at (epoch, offset) needs a snapshot, because this log no longer reaches back that far.</summary>
+    /// <summary>
+    /// Whether a replica whose log ends at (epoch, offset) needs a snapshot, because this log no longer reaches back
+    /// that far.
+    /// </summary>
     public bool IsOutOfReach(int epoch, long endOffset) =>
-        StartOffset > 0 && (endOffset < StartOffset || epoch < StartEpoch || (endOffset == StartOffset && epoch != StartEpoch));
+        StartOffset > 0
+        && (endOffset < StartOffset || epoch < StartEpoch || (endOffset == StartOffset && epoch != StartEpoch));
 
     /// <summary>
-    /// Whether a log that ends at (epoch, offset) is at least as up to date as this one, and so holds all of its committed records.
+    /// Whether a log that ends at (epoch, offset) is at least as up to date as this one, and so holds all of its
+    /// committed records.
     /// </summary>
     /// <remarks>Lost records count, because a leader may have committed them on this replica's word.</remarks>
     public bool IsCoveredBy(int epoch, long endOffset) =>
-        (epoch > LastEpoch || (epoch == LastEpoch && endOffset >= EndOffset)) && Lost?.IsCoveredBy(epoch, endOffset) != false;
+        (epoch > LastEpoch || (epoch == LastEpoch && endOffset >= EndOffset))
+        && Lost?.IsCoveredBy(epoch, endOffset) != false;
 
-    // A record of a later epoch is enough: its leader had all committed records of earlier epochs, and they lie before it.
+    // A record of a later epoch is enough: its leader had all committed records of earlier epochs, and they lie before
+    // it.
     private void ForgetRepairedLoss()
     {
         if (Lost is { } lost && lost.IsCoveredBy(FlushedEpoch, FlushedOffset))
@@ -201,5 +229,6 @@ public sealed class LogOutline
         _epochs.FindLastIndex(epoch => epoch.StartOffset <= offset) is >= 0 and var at ? _epochs[at].Epoch : StartEpoch;
 
     /// <summary>How many leading entries are superseded by a later entry at or below the log's start.</summary>
-    private int CountSupersededEntries(List<long> offsets) => Math.Max(0, offsets.FindLastIndex(offset => offset <= StartOffset));
+    private int CountSupersededEntries(List<long> offsets) =>
+        Math.Max(0, offsets.FindLastIndex(offset => offset <= StartOffset));
 }

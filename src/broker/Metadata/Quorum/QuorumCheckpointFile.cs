@@ -8,11 +8,12 @@ namespace Milena.Metadata.Quorum;
 internal sealed record QuorumCheckpoint(ElectionState Election, LogExtent Log);
 
 /// <summary>
-/// The file <c>milena-quorum-checkpoint</c>. It shows what the metadata log or <c>quorum-state</c> have lost, and lies beside their folder so that
-/// it outlives that too.
+/// The file <c>milena-quorum-checkpoint</c>. It shows what the metadata log or <c>quorum-state</c> have lost, and lies
+/// beside their folder so that it outlives that too.
 /// </summary>
 /// <remarks>
-/// Two slots are overwritten in turns, so a write needs one fsync and a torn write leaves the slot before it. One writer.
+/// Two slots are overwritten in turns, so a write needs one fsync and a torn write leaves the slot before it. One
+/// writer.
 /// <code>
 /// A slot, little-endian:
 /// byte  type      field
@@ -51,7 +52,8 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
     internal QuorumCheckpoint? Read()
     {
         var bytes = Exists ? disk.ReadAll(Path) : [];
-        (long Sequence, QuorumCheckpoint? Checkpoint)[] slots = [DecodeSlot(bytes), DecodeSlot(bytes.AsSpan(Math.Min(bytes.Length, SlotBytes)))];
+        (long Sequence, QuorumCheckpoint? Checkpoint)[] slots =
+            [DecodeSlot(bytes), DecodeSlot(bytes.AsSpan(Math.Min(bytes.Length, SlotBytes)))];
         var newest = slots.MaxBy(slot => slot.Sequence);
         _sequence = newest.Sequence;
         return newest.Checkpoint;
@@ -123,7 +125,8 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
         var voted = new ReplicaKey(reader.ReadInt32(), new Guid(reader.ReadBytes(GuidBytes)));
         var end = new EpochEnd(reader.ReadInt32(), reader.ReadInt64());
         var isSoleVoter = reader.ReadBoolean();
-        var epochs = Enumerable.Range(0, reader.ReadInt32()).Select(_ => new EpochStart(reader.ReadInt32(), reader.ReadInt64()));
+        var epochs = Enumerable.Range(0, reader.ReadInt32())
+            .Select(_ => new EpochStart(reader.ReadInt32(), reader.ReadInt64()));
         var election = new ElectionState(epoch, null, voted.Id == NoVote ? null : voted);
         return (sequence, new QuorumCheckpoint(election, new LogExtent(end, [.. epochs], isSoleVoter)));
     }

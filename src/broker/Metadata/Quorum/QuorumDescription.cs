@@ -17,8 +17,10 @@ internal static class QuorumDescription
             };
         }
 
-        // As in Kafka, a request that names anything besides the metadata partition gets an error for that partition too.
-        var isForMetadata = request.Topics is [{ TopicName: QuorumMessages.Topic, Partitions: [{ PartitionIndex: 0 }] }];
+        // As in Kafka, a request that names anything besides the metadata partition gets an error for that partition
+        // too.
+        var isForMetadata =
+            request.Topics is [{ TopicName: QuorumMessages.Topic, Partitions: [{ PartitionIndex: 0 }] }];
         List<DescribeQuorumResponse.Node> nodes = isForMetadata ? [.. status.Voters.All.Select(Of)] : [];
         return new DescribeQuorumResponse
         {
@@ -28,7 +30,12 @@ internal static class QuorumDescription
                 Partitions = [.. topic.Partitions.Select(partition =>
                     isForMetadata
                         ? Of(status)
-                        : new() { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.UnknownTopicOrPartition, ErrorMessage = null })],
+                        : new()
+                        {
+                            PartitionIndex = partition.PartitionIndex,
+                            ErrorCode = ErrorCode.UnknownTopicOrPartition,
+                            ErrorMessage = null,
+                        })],
             })],
             Nodes = nodes,
         };

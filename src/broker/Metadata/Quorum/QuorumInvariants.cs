@@ -1,8 +1,12 @@
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The state of a <see cref="QuorumMachine"/> between two inputs, as far as its invariants concern it.</summary>
+/// <summary>
+/// The state of a <see cref="QuorumMachine"/> between two inputs, as far as its invariants concern it.
+/// </summary>
 /// <param name="HasRequestsForLeader">Whether a fetch or a voter change waits for its response.</param>
-/// <param name="EpochStartOffset">The offset of this leader's first record; null if the replica keeps no leader state.</param>
+/// <param name="EpochStartOffset">
+/// The offset of this leader's first record; null if the replica keeps no leader state.
+/// </param>
 /// <param name="VotersOffset">The offset of the record that declares the current voters.</param>
 internal readonly record struct QuorumState(
     ReplicaKey Self,
@@ -24,7 +28,9 @@ internal readonly record struct QuorumState(
     int VoterCount,
     long VotersOffset);
 
-/// <summary>The safety rules of Raft that one replica can check alone. The simulation checks those that span replicas.</summary>
+/// <summary>
+/// The safety rules of Raft that one replica can check alone. The simulation checks those that span replicas.
+/// </summary>
 internal static class QuorumInvariants
 {
     /// <summary>Checks the states before and after one input, in constant time.</summary>
@@ -87,7 +93,8 @@ internal static class QuorumInvariants
     {
         check(after.LogEndOffset >= before.LogEndOffset);
 
-        // A leader commits only with a record of its own epoch (Raft, 5.4.2). What a snapshot holds was committed before.
+        // A leader commits only with a record of its own epoch (Raft, 5.4.2). What a snapshot holds was committed
+        // before.
         if (after.HighWatermark > Math.Max(before.HighWatermark, after.SnapshotEndOffset))
         {
             check(after.HighWatermark > after.EpochStartOffset);

@@ -4,7 +4,8 @@ namespace Milena.Metadata.Quorum;
 /// <param name="LogEndOffset">The end of the replica's flushed log, exclusive; -1 while unknown.</param>
 /// <param name="LastFetchTimestampMs">-1 until the replica has fetched from this leader.</param>
 /// <param name="LastCaughtUpTimestampMs">When the replica last had all of the leader's records; -1 if never.</param>
-public sealed record ReplicaStatus(ReplicaKey Key, bool IsVoter, long LogEndOffset, long LastFetchTimestampMs, long LastCaughtUpTimestampMs);
+public sealed record ReplicaStatus(
+    ReplicaKey Key, bool IsVoter, long LogEndOffset, long LastFetchTimestampMs, long LastCaughtUpTimestampMs);
 
 /// <summary>A leader's state for each replica: how much it has flushed, and when it last fetched.</summary>
 internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs)
@@ -20,7 +21,10 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
 
         public long? LastCaughtUpMs { get; set; }
 
-        /// <summary>The leader's end offset at the replica's last fetch. A replica that reaches it was caught up as of that fetch.</summary>
+        /// <summary>
+        /// The leader's end offset at the replica's last fetch. A replica that reaches it was caught up as of that
+        /// fetch.
+        /// </summary>
         public long EndOffsetAtLastFetch { get; set; } = long.MaxValue;
 
         public RequestSlot Begin { get; } = new();
@@ -33,10 +37,14 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
 
     public int Epoch => epoch;
 
-    /// <summary>The offset of the epoch's first record. Records of earlier leaders are committed once a record from here on is.</summary>
+    /// <summary>
+    /// The offset of the epoch's first record. Records of earlier leaders are committed once a record from here on is.
+    /// </summary>
     public long EpochStart => epochStart;
 
-    /// <summary>The high watermark covers all that earlier leaders committed, and the node was notified that it leads.</summary>
+    /// <summary>
+    /// The high watermark covers all that earlier leaders committed, and the node was notified that it leads.
+    /// </summary>
     public bool IsEstablished { get; set; }
 
     public IEnumerable<KeyValuePair<ReplicaKey, Replica>> Replicas => _replicas;
@@ -55,7 +63,8 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     }
 
     /// <returns>False for a new observer beyond the limit, which is not tracked.</returns>
-    public bool TryRecordFetch(ReplicaKey key, bool isVoter, long? ackedOffset, long endOffset, long nowMs, int maxReplicas)
+    public bool TryRecordFetch(
+        ReplicaKey key, bool isVoter, long? ackedOffset, long endOffset, long nowMs, int maxReplicas)
     {
         if (!isVoter && !_replicas.ContainsKey(key) && _replicas.Count >= maxReplicas)
         {
@@ -87,13 +96,16 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     public long MajorityOffset(VoterSet voters, ReplicaKey self, long selfFlushed) => FindValueReachedByMajority(
         voters, voter => voter == self ? selfFlushed : Find(voter)?.FetchOffset ?? 0);
 
-    /// <summary>The latest time since which a majority of the voters has fetched. The leader itself counts as fetching now.</summary>
+    /// <summary>
+    /// The latest time since which a majority of the voters has fetched. The leader itself counts as fetching now.
+    /// </summary>
     public long MajorityFetchMs(VoterSet voters, ReplicaKey self, long nowMs) => FindValueReachedByMajority(
         voters, voter => voter == self ? nowMs : Find(voter)?.LastFetchMs ?? sinceMs);
 
     public void RemoveSilentObservers(VoterSet voters, long beforeMs)
     {
-        foreach (var key in _replicas.Where(replica => replica.Value.LastFetchMs < beforeMs && !voters.Contains(replica.Key))
+        foreach (var key in _replicas.Where(
+            replica => replica.Value.LastFetchMs < beforeMs && !voters.Contains(replica.Key))
             .Select(replica => replica.Key).ToList())
         {
             _replicas.Remove(key);

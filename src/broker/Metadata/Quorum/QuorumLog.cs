@@ -8,11 +8,12 @@ using Milena.Storage;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// The quorum's files: log, snapshots and <c>quorum-state</c> in the folder <c>__cluster_metadata-0</c>. A quorum of one writes the same layout.
+/// The quorum's files: log, snapshots and <c>quorum-state</c> in the folder <c>__cluster_metadata-0</c>. A quorum of
+/// one writes the same layout.
 /// </summary>
 /// <remarks>
-/// One writer. Concurrently, any thread may <see cref="Flush"/>, read, and write or freeze a snapshot. After a disk failure,
-/// calls throw <see cref="LogIOException"/>.
+/// One writer. Concurrently, any thread may <see cref="Flush"/>, read, and write or freeze a snapshot. After a disk
+/// failure, calls throw <see cref="LogIOException"/>.
 /// </remarks>
 public sealed class QuorumLog : IDisposable
 {
@@ -30,7 +31,11 @@ public sealed class QuorumLog : IDisposable
     private QuorumCheckpoint? _checkpoint;
     private Snapshot? _restored;
 
-    private QuorumLog(MetadataHistory history, QuorumCheckpointFile checkpointFile, QuorumRecovery recovery, LogEnvironment environment)
+    private QuorumLog(
+        MetadataHistory history,
+        QuorumCheckpointFile checkpointFile,
+        QuorumRecovery recovery,
+        LogEnvironment environment)
     {
         _log = history.Log;
         _history = history;
@@ -51,8 +56,11 @@ public sealed class QuorumLog : IDisposable
 
     /// <param name="directory">The log directory that holds the folder, which is made where it is missing.</param>
     /// <exception cref="LogIOException">The disk refused.</exception>
-    /// <exception cref="InvalidDataException">Records are lost that no leader can replace, or a later version wrote the newest snapshot.</exception>
-    public static QuorumLog Open(string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
+    /// <exception cref="InvalidDataException">
+    /// Records are lost that no leader can replace, or a later version wrote the newest snapshot.
+    /// </exception>
+    public static QuorumLog Open(
+        string directory, bool wasCleanShutdown, LogEnvironment environment, MetadataLogSettings settings)
     {
         var checkpointFile = new QuorumCheckpointFile(environment.Disk, directory);
         var recovery = new QuorumRecovery(MetadataHistory.FolderIn(directory), checkpointFile, environment);
@@ -66,7 +74,8 @@ public sealed class QuorumLog : IDisposable
         }
 
         // Recovery may have cut a segment, so its indexes are rebuilt.
-        var history = MetadataHistory.Open(directory, wasCleanShutdown && !checkpointFile.Exists, environment, settings);
+        var history = MetadataHistory.Open(
+            directory, wasCleanShutdown && !checkpointFile.Exists, environment, settings);
         try
         {
             return new QuorumLog(history, checkpointFile, recovery, environment);
@@ -78,11 +87,14 @@ public sealed class QuorumLog : IDisposable
         }
     }
 
-    /// <summary>The snapshot found when the log was opened; apply it before the log. Returned only once, because it is large.</summary>
+    /// <summary>
+    /// The snapshot found when the log was opened; apply it before the log. Returned only once, because it is large.
+    /// </summary>
     public Snapshot? TakeRestored() => Interlocked.Exchange(ref _restored, null);
 
     /// <summary>
-    /// Scans the whole log; call it before <see cref="TakeRestored"/>. All of the log counts as flushed, because recovery flushed what it kept.
+    /// Scans the whole log; call it before <see cref="TakeRestored"/>. All of the log counts as flushed, because
+    /// recovery flushed what it kept.
     /// </summary>
     /// <param name="configured">The voters to use while neither log nor snapshot declares any.</param>
     public LogOutline Outline(VoterSet configured)
@@ -111,7 +123,8 @@ public sealed class QuorumLog : IDisposable
     }
 
     /// <summary>
-    /// Checks that this version can read every record, before the node joins the quorum: another version, or Kafka, may have written the log.
+    /// Checks that this version can read every record, before the node joins the quorum: another version, or Kafka, may
+    /// have written the log.
     /// </summary>
     /// <exception cref="InvalidDataException">A record cannot be read.</exception>
     public void CheckRecords()
@@ -128,20 +141,28 @@ public sealed class QuorumLog : IDisposable
         }
     }
 
-    /// <exception cref="InvalidDataException">The voter set is invalid: a voter has no address or appears twice.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The voter set is invalid: a voter has no address or appears twice.
+    /// </exception>
     public static VoterSet? VotersOf(Snapshot snapshot) => snapshot.Voters is not { } record ? null
-        : VoterSet.FromRecord(record) ?? throw new InvalidDataException($"The voters in the metadata snapshot {snapshot.Id.FileName} cannot be.");
+        : VoterSet.FromRecord(record)
+            ?? throw new InvalidDataException($"The voters in the metadata snapshot {snapshot.Id.FileName} cannot be.");
 
-    /// <summary>The epoch and the vote. A quorum of one writes no state file, so the epoch then comes from its log.</summary>
+    /// <summary>
+    /// The epoch and the vote. A quorum of one writes no state file, so the epoch then comes from its log.
+    /// </summary>
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     public ElectionState ReadElectionState()
     {
         var stored = _election.Read();
-        return _log.LeaderEpochs.Latest is { } latest && latest > stored.Epoch ? new ElectionState(latest, null, null) : stored;
+        return _log.LeaderEpochs.Latest is { } latest && latest > stored.Epoch
+            ? new ElectionState(latest, null, null)
+            : stored;
     }
 
     /// <summary>
-    /// Stores the vote and the extent of the log as they are now. Call it before the replica joins the quorum: from then on, a loss is noticed.
+    /// Stores the vote and the extent of the log as they are now. Call it before the replica joins the quorum: from
+    /// then on, a loss is noticed.
     /// </summary>
     public void BeginCheckpoints(LogExtent extent)
     {
@@ -153,8 +174,10 @@ public sealed class QuorumLog : IDisposable
     /// <summary>Durable on return. Not concurrently with <see cref="WriteExtent"/>.</summary>
     public void WriteElectionState(ElectionState state) => WriteReportingDiskErrors(() =>
     {
-        // The checkpoint comes first, so that quorum-state is ahead of it only after a version without checkpoints has run.
-        if (_checkpoint is { } checkpoint && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
+        // The checkpoint comes first, so that quorum-state is ahead of it only after a version without checkpoints has
+        // run.
+        if (_checkpoint is { } checkpoint
+            && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
         {
             WriteCheckpoint(checkpoint with { Election = state });
         }
@@ -162,7 +185,9 @@ public sealed class QuorumLog : IDisposable
         _election.Write(state);
     });
 
-    /// <summary>Remembers what a <see cref="Flush"/> has made durable, before it is acknowledged. Durable on return.</summary>
+    /// <summary>
+    /// Remembers what a <see cref="Flush"/> has made durable, before it is acknowledged. Durable on return.
+    /// </summary>
     public void WriteExtent(LogExtent extent) => WriteReportingDiskErrors(() =>
     {
         if (_checkpoint is { } checkpoint && !ReferenceEquals(checkpoint.Log, extent))
@@ -208,7 +233,10 @@ public sealed class QuorumLog : IDisposable
     /// <summary>Begins a snapshot that is fetched from the leader.</summary>
     public SnapshotPart BeginSnapshot(SnapshotId snapshot) => _history.Snapshots.Begin(snapshot);
 
-    /// <summary>Reads a piece of a snapshot, shorter than requested only at its end. The size is null if the snapshot does not exist.</summary>
+    /// <summary>
+    /// Reads a piece of a snapshot, shorter than requested only at its end. The size is null if the snapshot does not
+    /// exist.
+    /// </summary>
     public (long? Size, byte[] Piece) ReadSnapshot(SnapshotId snapshot, long position, int maxBytes)
     {
         if (!_history.Snapshots.Exists(snapshot))
@@ -222,7 +250,9 @@ public sealed class QuorumLog : IDisposable
         return (size, piece[..read]);
     }
 
-    /// <summary>Reads a whole snapshot before it is served, because a follower would fetch a damaged one again and again.</summary>
+    /// <summary>
+    /// Reads a whole snapshot before it is served, because a follower would fetch a damaged one again and again.
+    /// </summary>
     /// <exception cref="MetadataDamagedException">It is damaged or missing.</exception>
     public void VerifySnapshot(SnapshotId snapshot)
     {
@@ -243,7 +273,10 @@ public sealed class QuorumLog : IDisposable
     /// <summary>Ends the segment, so that all of it can be deleted once a later snapshot covers it.</summary>
     public void Roll() => _log.Roll();
 
-    /// <summary>Deletes the oldest part of the history if it is beyond retention. Call <see cref="SyncDropped"/> before the next call.</summary>
+    /// <summary>
+    /// Deletes the oldest part of the history if it is beyond retention. Call <see cref="SyncDropped"/> before the next
+    /// call.
+    /// </summary>
     /// <returns>The snapshot with which the history begins now; null where nothing was dropped.</returns>
     public SnapshotId? TryDropOldest() =>
         _history.TryDropOldest() ? _history.Snapshots.All().First(id => id.EndOffset == _log.LogStartOffset) : null;
@@ -256,7 +289,10 @@ public sealed class QuorumLog : IDisposable
     /// <summary>Blocks on the disk: call it on a dedicated thread.</summary>
     public void Flush() => _log.Flush();
 
-    /// <summary>Whole batches from <paramref name="from"/> on, below <paramref name="toExclusive"/>: at least one, however large.</summary>
+    /// <summary>
+    /// Whole batches from <paramref name="from"/> on, below <paramref name="toExclusive"/>: at least one, however
+    /// large.
+    /// </summary>
     /// <exception cref="MetadataDamagedException">The file does not hold the batches that were written.</exception>
     public byte[] Read(long from, long toExclusive, int maxBytes)
     {
@@ -293,7 +329,10 @@ public sealed class QuorumLog : IDisposable
     /// <summary>Closes the files as a crash would.</summary>
     public void Dispose() => _log.Dispose();
 
-    /// <summary>Counts the bytes of the leading batches that are whole and as they were written, also in the fields outside the CRC.</summary>
+    /// <summary>
+    /// Counts the bytes of the leading batches that are whole and as they were written, also in the fields outside the
+    /// CRC.
+    /// </summary>
     private int CountIntactBytes(ReadOnlySpan<byte> bytes, long from)
     {
         var intact = 0;
@@ -324,7 +363,9 @@ public sealed class QuorumLog : IDisposable
         return intact;
     }
 
-    /// <summary>Tells a read from the middle of a batch from a damaged base offset, which would also move the batch's end.</summary>
+    /// <summary>
+    /// Tells a read from the middle of a batch from a damaged base offset, which would also move the batch's end.
+    /// </summary>
     private bool BatchBeginsAt(long offset)
     {
         using var slice = _log.Read(offset, long.MaxValue, 1, atLeastOneBatch: true, out var info);
@@ -346,7 +387,8 @@ public sealed class QuorumLog : IDisposable
         }
         catch (Exception error) when (error.IsDiskError())
         {
-            throw _environment.ReportError(Path.GetDirectoryName(_log.Folder)!, "The state of the metadata quorum cannot be stored", error);
+            throw _environment.ReportError(
+                Path.GetDirectoryName(_log.Folder)!, "The state of the metadata quorum cannot be stored", error);
         }
     }
 }

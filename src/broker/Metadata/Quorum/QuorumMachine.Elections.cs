@@ -18,7 +18,8 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        // A leader of a later epoch with this replica's own id is this node with a former, lost disk. It cannot be followed.
+        // A leader of a later epoch with this replica's own id is this node with a former, lost disk. It cannot be
+        // followed.
         var other = leader is { } named && named.Id != _self.Key.Id ? leader : null;
         if (epoch > Epoch)
         {
@@ -120,7 +121,10 @@ public sealed partial class QuorumMachine
             return _roleEndsMs;
         }
 
-        return ListPendingVoters().Aggregate(_roleEndsMs, (deadline, voter) => Math.Min(deadline, _tally.GetOrAddSlot(voter.Key).DueMs ?? long.MaxValue));
+        return ListPendingVoters()
+            .Aggregate(
+                _roleEndsMs,
+                (deadline, voter) => Math.Min(deadline, _tally.GetOrAddSlot(voter.Key).DueMs ?? long.MaxValue));
     }
 
     private IEnumerable<Voter> ListPendingVoters() => OtherVoters.Where(voter => !_tally.HasVoted(voter.Key));
@@ -173,7 +177,11 @@ public sealed partial class QuorumMachine
             var slot = _tally.GetOrAddSlot(voter.Key);
             if (slot.IsDue(_now))
             {
-                SendRequest(slot, voter.Peer, QuorumMessages.Vote(_self.ClusterId, _self.Key, voter.Key, Epoch, Role == QuorumRole.Prospective, _log));
+                SendRequest(
+                    slot,
+                    voter.Peer,
+                    QuorumMessages.Vote(
+                        _self.ClusterId, _self.Key, voter.Key, Epoch, Role == QuorumRole.Prospective, _log));
             }
         }
     }
@@ -198,7 +206,9 @@ public sealed partial class QuorumMachine
         RespondWhenDurable(requestId, CreateVoteResponse(error, granted));
     }
 
-    /// <summary>Refuses a request meant for another cluster, or for the replica that this node had before its disk was emptied.</summary>
+    /// <summary>
+    /// Refuses a request meant for another cluster, or for the replica that this node had before its disk was emptied.
+    /// </summary>
     private ErrorCode CheckSender(string? clusterId, int voterId, Guid voterDirectoryId)
     {
         if (clusterId is not null && clusterId != _self.ClusterId)
@@ -206,7 +216,8 @@ public sealed partial class QuorumMachine
             return ErrorCode.InconsistentClusterId;
         }
 
-        var isMine = (voterId < 0 || voterId == _self.Key.Id) && (voterDirectoryId == Guid.Empty || voterDirectoryId == _self.Key.DirectoryId);
+        var isMine = (voterId < 0 || voterId == _self.Key.Id)
+            && (voterDirectoryId == Guid.Empty || voterDirectoryId == _self.Key.DirectoryId);
         return isMine ? ErrorCode.None : ErrorCode.InvalidVoterKey;
     }
 
@@ -228,7 +239,8 @@ public sealed partial class QuorumMachine
             return Role != QuorumRole.Leader && !(Role == QuorumRole.Follower && _hasFetchedFromLeader);
         }
 
-        if (Role is not (QuorumRole.Unattached or QuorumRole.Prospective) || (_election.Voted is { } voted && voted != candidate))
+        if (Role is not (QuorumRole.Unattached or QuorumRole.Prospective)
+            || (_election.Voted is { } voted && voted != candidate))
         {
             return false;
         }
@@ -244,7 +256,10 @@ public sealed partial class QuorumMachine
         Topics = [new()
         {
             TopicName = QuorumMessages.Topic,
-            Partitions = [new() { ErrorCode = error, LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch, VoteGranted = granted }],
+            Partitions =
+            [
+                new() { ErrorCode = error, LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch, VoteGranted = granted },
+            ],
         }],
         NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
     };
@@ -265,12 +280,16 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        // Ignore the leader named by a granting voter, which has lost contact with it. Following that leader again would abort every election.
+        // Ignore the leader named by a granting voter, which has lost contact with it. Following that leader again
+        // would abort every election.
         var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
-        QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
+        QuorumPeer? reportedLeader = reportedEndpoint is null
+            ? null
+            : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
         var leader = result.VoteGranted ? null : ResolveLeaderAddress(result.LeaderId, reportedLeader);
         AdoptEpochAndLeader(result.LeaderEpoch, leader);
-        var isCampaign = Role == (partitionRequest.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate) && partitionRequest.ReplicaEpoch == Epoch;
+        var isCampaign = Role == (partitionRequest.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate)
+            && partitionRequest.ReplicaEpoch == Epoch;
         if (!isCurrent || !isCampaign || result.ErrorCode != ErrorCode.None)
         {
             return;
@@ -280,7 +299,9 @@ public sealed partial class QuorumMachine
         BackOffIfElectionIsLost();
     }
 
-    /// <summary>Ends a hopeless election early. A random backoff decides which of two competing candidates tries again first.</summary>
+    /// <summary>
+    /// Ends a hopeless election early. A random backoff decides which of two competing candidates tries again first.
+    /// </summary>
     private void BackOffIfElectionIsLost()
     {
         if (_tally.IsLost(_log.Voters) || (Role == QuorumRole.Candidate && _tally.IsStuck(_log.Voters)))

@@ -15,9 +15,14 @@ public sealed partial class QuorumMachine
     private long _fetchSentMs;
     private long? _caughtUpMs;
 
-    /// <summary>A time at which nothing beyond this replica's <see cref="HighWatermark"/> was committed; null if it knows of none.</summary>
+    /// <summary>
+    /// A time at which nothing beyond this replica's <see cref="HighWatermark"/> was committed; null if it knows of
+    /// none.
+    /// </summary>
     public long? CaughtUpMs(long nowMs) =>
-        Role == QuorumRole.Leader && HasCommittedInEpoch ? _leadership!.MajorityFetchMs(_log.Voters, _self.Key, nowMs) : _caughtUpMs;
+        Role == QuorumRole.Leader && HasCommittedInEpoch
+            ? _leadership!.MajorityFetchMs(_log.Voters, _self.Key, nowMs)
+            : _caughtUpMs;
 
     /// <summary>Before that, a new leader's high watermark may lag behind its predecessor's.</summary>
     private bool HasCommittedInEpoch => _log.StartEpoch == Epoch || HighWatermark > _log.EndOf(Epoch - 1).EndOffset;
@@ -42,15 +47,18 @@ public sealed partial class QuorumMachine
         _roleEndsMs = _now + NextFetchTimeoutMs();
     }
 
-    /// <summary>Adds jitter: all followers got the leader's last response at the same time, and two simultaneous candidates may both lose.</summary>
+    /// <summary>
+    /// Adds jitter: all followers got the leader's last response at the same time, and two simultaneous candidates may
+    /// both lose.
+    /// </summary>
     private long NextFetchTimeoutMs() => _settings.FetchTimeoutMs + _random.Next(_settings.FetchTimeoutMs / 4);
 
     private bool LogIsFlushed => _log.FlushedOffset == _log.EndOffset;
 
     /// <summary>
-    /// A fetch acknowledges all records below its offset, so the next fetch waits for the flush. A busy disk may take seconds. In
-    /// that case the follower fetches from its flushed offset, so that neither it nor the leader times out. Such a fetch returns
-    /// records that the follower already has.
+    /// A fetch acknowledges all records below its offset, so the next fetch waits for the flush. A busy disk may take
+    /// seconds. In that case the follower fetches from its flushed offset, so that neither it nor the leader times out.
+    /// Such a fetch returns records that the follower already has.
     /// </summary>
     private long? FetchDueMs
     {
@@ -73,12 +81,15 @@ public sealed partial class QuorumMachine
             deadline = Math.Min(deadline, fetch);
         }
 
-        return IsElectionStateDurable && AddressIsOutdated && _updateVoterSlot.DueMs is { } update ? Math.Min(deadline, update) : deadline;
+        return IsElectionStateDurable && AddressIsOutdated && _updateVoterSlot.DueMs is { } update
+            ? Math.Min(deadline, update)
+            : deadline;
     }
 
     /// <summary>
-    /// The peer's address refuses connections, so its process has ended. If the peer is the leader, the follower does not wait for the fetch timeout.
-    /// If the leader is alive after all, the other voters still reach it and refuse the election.
+    /// The peer's address refuses connections, so its process has ended. If the peer is the leader, the follower does
+    /// not wait for the fetch timeout. If the leader is alive after all, the other voters still reach it and refuse the
+    /// election.
     /// </summary>
     public void OnPeerDown(QuorumPeer peer, long nowMs)
     {
@@ -86,7 +97,8 @@ public sealed partial class QuorumMachine
         if (Role == QuorumRole.Follower && _leader == peer)
         {
             _hasFetchedFromLeader = false;
-            // All followers notice at about the same moment. Voters stand in the order of their ids, so that they do not split the vote.
+            // All followers notice at about the same moment. Voters stand in the order of their ids, so that they do
+            // not split the vote.
             var turnMs = _settings.ElectionBackoffMaxMs / 2;
             var place = OtherVoters.Count(voter => voter.Key.Id != peer.Id && voter.Key.Id < _self.Key.Id);
             // Even the first one waits a little: a voter that has not noticed yet would refuse its pre-vote.
@@ -121,7 +133,10 @@ public sealed partial class QuorumMachine
         else if (IsElectionStateDurable && FetchDueMs <= _now)
         {
             _fetchSentMs = _now;
-            SendRequest(_fetchSlot, _leader!.Value, QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
+            SendRequest(
+                _fetchSlot,
+                _leader!.Value,
+                QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
         }
 
         if (IsElectionStateDurable && AddressIsOutdated && _updateVoterSlot.IsDue(_now))
@@ -135,16 +150,22 @@ public sealed partial class QuorumMachine
         // A discovery fetch only finds the leader. Its records are ignored; the next fetch returns them again.
         var isDiscovery = _discovery.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         var isCurrent = !isDiscovery && _fetchSlot.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
-        if (response is null || response.ErrorCode != ErrorCode.None || QuorumMessages.Partition(response) is not { } result)
+        if (response is null
+            || response.ErrorCode != ErrorCode.None
+            || QuorumMessages.Partition(response) is not { } result)
         {
             return;
         }
 
         var leaderId = result.CurrentLeader.LeaderId;
         var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
-        QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, (ushort)reportedEndpoint.Port);
+        QuorumPeer? reportedLeader = reportedEndpoint is null
+            ? null
+            : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, (ushort)reportedEndpoint.Port);
         AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, ResolveLeaderAddress(leaderId, reportedLeader));
-        if (!isCurrent || result.ErrorCode != ErrorCode.None || !IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch))
+        if (!isCurrent
+            || result.ErrorCode != ErrorCode.None
+            || !IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch))
         {
             return;
         }
@@ -161,7 +182,8 @@ public sealed partial class QuorumMachine
         ApplyFetchResponse(result);
     }
 
-    private bool IsFollowing(int leaderId, int epoch) => Role == QuorumRole.Follower && epoch == Epoch && leaderId == LeaderId;
+    private bool IsFollowing(int leaderId, int epoch) =>
+        Role == QuorumRole.Follower && epoch == Epoch && leaderId == LeaderId;
 
     private void ApplyFetchResponse(FetchResponse.PartitionData response)
     {
@@ -253,8 +275,11 @@ public sealed partial class QuorumMachine
         var error = CheckSender(request.ClusterId, request.VoterId, partitionRequest.VoterDirectoryId);
         if (error == ErrorCode.None)
         {
-            var reportedEndpoint = request.LeaderEndpoints is [var first, ..] ? new QuorumPeer(partitionRequest.LeaderId, first.Host, first.Port) : (QuorumPeer?)null;
-            AdoptEpochAndLeader(partitionRequest.LeaderEpoch, ResolveLeaderAddress(partitionRequest.LeaderId, reportedEndpoint));
+            var reportedEndpoint = request.LeaderEndpoints is [var first, ..]
+                ? new QuorumPeer(partitionRequest.LeaderId, first.Host, first.Port)
+                : (QuorumPeer?)null;
+            AdoptEpochAndLeader(
+                partitionRequest.LeaderEpoch, ResolveLeaderAddress(partitionRequest.LeaderId, reportedEndpoint));
             error = partitionRequest.LeaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
         }
 
@@ -266,11 +291,15 @@ public sealed partial class QuorumMachine
                 TopicName = QuorumMessages.Topic,
                 Partitions = [new() { ErrorCode = error, LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch }],
             }],
-            NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+            NodeEndpoints = GetLeaderAddress() is { } at
+                ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }]
+                : [],
         });
     }
 
-    /// <summary>The leader resigned. Its first preferred successor starts an election soon; each later one waits longer.</summary>
+    /// <summary>
+    /// The leader resigned. Its first preferred successor starts an election soon; each later one waits longer.
+    /// </summary>
     private void OnEndQuorumEpoch(long requestId, EndQuorumEpochRequest request)
     {
         if (QuorumMessages.Partition(request) is not { } partitionRequest)
@@ -289,11 +318,13 @@ public sealed partial class QuorumMachine
         if (error == ErrorCode.None && Role == QuorumRole.Follower && partitionRequest.LeaderId == LeaderId)
         {
             var rank = partitionRequest.PreferredCandidates.FindIndex(
-                candidate => candidate.CandidateId == _self.Key.Id && candidate.CandidateDirectoryId == _self.Key.DirectoryId);
+                candidate =>
+                    candidate.CandidateId == _self.Key.Id && candidate.CandidateDirectoryId == _self.Key.DirectoryId);
             var place = rank < 0 ? partitionRequest.PreferredCandidates.Count : rank;
             _hasFetchedFromLeader = false;
             // Wait until the other voters know of the resignation too. Before that they would refuse the pre-vote.
-            _roleEndsMs = Math.Min(_roleEndsMs, _now + _settings.RetryBackoffMs + (place * (long)_settings.ElectionBackoffMaxMs));
+            _roleEndsMs = Math.Min(
+                _roleEndsMs, _now + _settings.RetryBackoffMs + (place * (long)_settings.ElectionBackoffMaxMs));
         }
 
         RespondWhenDurable(requestId, new EndQuorumEpochResponse

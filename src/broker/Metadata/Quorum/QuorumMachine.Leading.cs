@@ -8,7 +8,8 @@ namespace Milena.Metadata.Quorum;
 /// <summary>Leading: serving fetches, advancing the high watermark, and resigning.</summary>
 public sealed partial class QuorumMachine
 {
-    private sealed record ParkedFetch(long RequestId, ReplicaKey Replica, FetchRequest.FetchPartition Asked, int MaxBytes, long DeadlineMs);
+    private sealed record ParkedFetch(
+        long RequestId, ReplicaKey Replica, FetchRequest.FetchPartition Asked, int MaxBytes, long DeadlineMs);
 
     private readonly List<ParkedFetch> _parkedFetches = [];
     private readonly Dictionary<ReplicaKey, RequestSlot> _endEpochSlots = [];
@@ -16,7 +17,9 @@ public sealed partial class QuorumMachine
     /// <summary>Null unless this replica leads.</summary>
     private QuorumLeaderState? _leadership;
 
-    /// <summary>The status of the voters, ordered by id, followed by the observers. Empty unless this replica leads.</summary>
+    /// <summary>
+    /// The status of the voters, ordered by id, followed by the observers. Empty unless this replica leads.
+    /// </summary>
     public IReadOnlyList<ReplicaStatus> Replicas(long nowMs)
     {
         if (Role != QuorumRole.Leader)
@@ -24,9 +27,13 @@ public sealed partial class QuorumMachine
             return [];
         }
 
-        var observers = _leadership!.Replicas.Where(replica => replica.Value.HasFetched && !_log.Voters.Contains(replica.Key))
+        var observers = _leadership!.Replicas.Where(
+            replica => replica.Value.HasFetched && !_log.Voters.Contains(replica.Key))
             .Select(replica => replica.Key).OrderBy(key => key.Id).ThenBy(key => key.DirectoryId);
-        return [.. _log.Voters.All.Select(voter => voter.Key).Concat(observers).Select(key => GetReplicaStatus(key, nowMs))];
+        return
+        [
+            .. _log.Voters.All.Select(voter => voter.Key).Concat(observers).Select(key => GetReplicaStatus(key, nowMs)),
+        ];
     }
 
     private ReplicaStatus GetReplicaStatus(ReplicaKey key, long nowMs)
@@ -59,21 +66,26 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>
-    /// The leader change record, and the voter set if the log does not declare one yet. That set carries this replica's current
-    /// address, which may have changed.
+    /// The leader change record, and the voter set if the log does not declare one yet. That set carries this replica's
+    /// current address, which may have changed.
     /// </summary>
     private byte[] CreateFirstBatchOfEpoch(List<ReplicaKey> granting)
     {
         var change = new LeaderChangeMessage
         {
-            // Kafka writes version 0 only, and its tools fail on version 1. The voters' directory ids are in the voters record.
+            // Kafka writes version 0 only, and its tools fail on version 1. The voters' directory ids are in the voters
+            // record.
             Version = 0,
             LeaderId = _self.Key.Id,
             Voters = [.. _log.Voters.All.Select(voter => new LeaderChangeMessage.Voter { VoterId = voter.Key.Id })],
             GrantingVoters = [.. granting.Select(key => new LeaderChangeMessage.Voter { VoterId = key.Id })],
         };
         IMessage[] voters = _log.VotersOffset < 0
-            ? [new KRaftVersionRecord { KRaftVersion = VoterSet.KRaftVersion }, _log.Voters.With(new Voter(_self.Key, _self.Endpoints)).ToRecord()]
+            ?
+            [
+                new KRaftVersionRecord { KRaftVersion = VoterSet.KRaftVersion },
+                _log.Voters.With(new Voter(_self.Key, _self.Endpoints)).ToRecord(),
+            ]
             : [];
         return ControlRecords.ToBatch(_now, [change, .. voters]);
     }
@@ -94,14 +106,18 @@ public sealed partial class QuorumMachine
         return Math.Min(deadline, _voterChange?.DeadlineMs ?? long.MaxValue);
     }
 
-    /// <summary>When to send BeginQuorumEpoch. It is repeated while a voter does not fetch, because that voter may not know the leader.</summary>
+    /// <summary>
+    /// When to send BeginQuorumEpoch. It is repeated while a voter does not fetch, because that voter may not know the
+    /// leader.
+    /// </summary>
     private long GetBeginEpochDueMs(QuorumLeaderState.Replica replica)
     {
         var quietUntil = replica.HasFetched ? replica.LastFetchMs + (_settings.FetchTimeoutMs / 2) : 0;
         return replica.Begin.DueMs is { } due ? Math.Max(due, quietUntil) : long.MaxValue;
     }
 
-    private long GetCheckQuorumDeadline() => _leadership!.MajorityFetchMs(_log.Voters, _self.Key, _now) + _settings.CheckQuorumTimeoutMs;
+    private long GetCheckQuorumDeadline() =>
+        _leadership!.MajorityFetchMs(_log.Voters, _self.Key, _now) + _settings.CheckQuorumTimeoutMs;
 
     private void ProceedLeader()
     {
@@ -117,7 +133,10 @@ public sealed partial class QuorumMachine
             var replica = _leadership!.GetOrAddReplica(voter.Key);
             if (GetBeginEpochDueMs(replica) <= _now)
             {
-                SendRequest(replica.Begin, voter.Peer, QuorumMessages.Begin(_self.ClusterId, _self.Key.Id, voter.Key, Epoch, _self.Endpoints));
+                SendRequest(
+                    replica.Begin,
+                    voter.Peer,
+                    QuorumMessages.Begin(_self.ClusterId, _self.Key.Id, voter.Key, Epoch, _self.Endpoints));
             }
         }
 
@@ -126,7 +145,8 @@ public sealed partial class QuorumMachine
         ProceedVoterChange();
     }
 
-    private void OnBeginResponse(QuorumOutput.Send sent, BeginQuorumEpochRequest request, BeginQuorumEpochResponse? response)
+    private void OnBeginResponse(
+        QuorumOutput.Send sent, BeginQuorumEpochRequest request, BeginQuorumEpochResponse? response)
     {
         var partitionRequest = QuorumMessages.Partition(request)!;
         var isReached = response is not null;
@@ -139,7 +159,9 @@ public sealed partial class QuorumMachine
         if (response is { ErrorCode: ErrorCode.None } && QuorumMessages.Partition(response) is { } result)
         {
             var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
-            QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
+            QuorumPeer? reportedLeader = reportedEndpoint is null
+                ? null
+                : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
             AdoptEpochAndLeader(result.LeaderEpoch, ResolveLeaderAddress(result.LeaderId, reportedLeader));
         }
     }
@@ -152,7 +174,8 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        var rejected = ValidateFetch(request.ClusterId, request.ReplicaState.ReplicaId, partitionRequest.CurrentLeaderEpoch);
+        var rejected = ValidateFetch(
+            request.ClusterId, request.ReplicaState.ReplicaId, partitionRequest.CurrentLeaderEpoch);
         if (rejected is null && partitionRequest.FetchOffset < 0)
         {
             rejected = ErrorCode.InvalidRequest;
@@ -169,7 +192,9 @@ public sealed partial class QuorumMachine
         var replica = new ReplicaKey(request.ReplicaState.ReplicaId, partitionRequest.ReplicaDirectoryId);
         var isOutOfReach = _log.IsOutOfReach(partitionRequest.LastFetchedEpoch, partitionRequest.FetchOffset);
         var end = _log.EndOf(partitionRequest.LastFetchedEpoch);
-        var diverges = isOutOfReach || end.Epoch != partitionRequest.LastFetchedEpoch || end.EndOffset < partitionRequest.FetchOffset;
+        var diverges = isOutOfReach
+            || end.Epoch != partitionRequest.LastFetchedEpoch
+            || end.EndOffset < partitionRequest.FetchOffset;
         var isKnown = false;
         if (replica.Id >= 0)
         {
@@ -180,13 +205,20 @@ public sealed partial class QuorumMachine
 
         if (diverges)
         {
-            RespondWhenDurable(requestId, isOutOfReach ? CreateSnapshotOffer(_log.Snapshot!.Value) : CreateDivergingResponse(end));
+            RespondWhenDurable(
+                requestId, isOutOfReach ? CreateSnapshotOffer(_log.Snapshot!.Value) : CreateDivergingResponse(end));
             return;
         }
 
         AdvanceHighWatermark();
         var maxWaitMs = isKnown ? Math.Min(request.MaxWaitMs, _settings.FetchTimeoutMs) : 0;
-        ServeOrParkFetch(new ParkedFetch(requestId, replica, partitionRequest, Math.Min(request.MaxBytes, _settings.FetchMaxBytes), _now + maxWaitMs));
+        ServeOrParkFetch(
+            new ParkedFetch(
+                requestId,
+                replica,
+                partitionRequest,
+                Math.Min(request.MaxBytes, _settings.FetchMaxBytes),
+                _now + maxWaitMs));
     }
 
     private FetchResponse CreateDivergingResponse(EpochEnd end)
@@ -199,7 +231,11 @@ public sealed partial class QuorumMachine
     private FetchResponse CreateSnapshotOffer(SnapshotId snapshot)
     {
         var response = CreateFetchResponse(ErrorCode.None);
-        response.Responses[0].Partitions[0].SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch };
+        response.Responses[0].Partitions[0].SnapshotId = new()
+        {
+            EndOffset = snapshot.EndOffset,
+            Epoch = snapshot.Epoch,
+        };
         return response;
     }
 
@@ -226,7 +262,8 @@ public sealed partial class QuorumMachine
 
     private void ServeOrParkFetch(ParkedFetch fetch)
     {
-        // A new fetch means that the replica has abandoned its earlier one. Complete that one, so that fetches do not pile up.
+        // A new fetch means that the replica has abandoned its earlier one. Complete that one, so that fetches do not
+        // pile up.
         if (_parkedFetches.Find(parkedFetch => parkedFetch.Replica == fetch.Replica) is { } earlier)
         {
             _parkedFetches.Remove(earlier);
@@ -244,7 +281,9 @@ public sealed partial class QuorumMachine
     }
 
     private bool CanCompleteFetch(ParkedFetch fetch) =>
-        fetch.DeadlineMs <= _now || fetch.Asked.FetchOffset < _log.EndOffset || HighWatermark > fetch.Asked.HighWatermark;
+        fetch.DeadlineMs <= _now
+        || fetch.Asked.FetchOffset < _log.EndOffset
+        || HighWatermark > fetch.Asked.HighWatermark;
 
     private void CompleteParkedFetches()
     {
@@ -283,14 +322,23 @@ public sealed partial class QuorumMachine
         };
         return new FetchResponse
         {
-            Responses = [new() { Topic = QuorumMessages.Topic, TopicId = QuorumMessages.TopicId, Partitions = [partition] }],
-            NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+            Responses =
+            [
+                new() { Topic = QuorumMessages.Topic, TopicId = QuorumMessages.TopicId, Partitions = [partition] },
+            ],
+            NodeEndpoints = GetLeaderAddress() is { } at
+                ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }]
+                : [],
         };
     }
 
-    /// <summary>Commits the records that a majority of the voters has flushed, once they include a record of the leader's own epoch.</summary>
+    /// <summary>
+    /// Commits the records that a majority of the voters has flushed, once they include a record of the leader's own
+    /// epoch.
+    /// </summary>
     /// <remarks>
-    /// A majority alone does not commit a record of an earlier epoch: a leader of an epoch in between may still replace it (Raft, 5.4.2).
+    /// A majority alone does not commit a record of an earlier epoch: a leader of an epoch in between may still replace
+    /// it (Raft, 5.4.2).
     /// </remarks>
     private void AdvanceHighWatermark()
     {
@@ -351,7 +399,10 @@ public sealed partial class QuorumMachine
         {
             var slot = new RequestSlot();
             _endEpochSlots[voter.Key] = slot;
-            SendRequest(slot, voter.Peer, QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
+            SendRequest(
+                slot,
+                voter.Peer,
+                QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
         }
     }
 

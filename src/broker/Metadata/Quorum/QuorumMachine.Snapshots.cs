@@ -5,11 +5,13 @@ using Milena.Protocol;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// Snapshots: a leader serves its snapshot in pieces; a follower whose log ends below the leader's log start restarts from it (KIP-630).
+/// Snapshots: a leader serves its snapshot in pieces; a follower whose log ends below the leader's log start restarts
+/// from it (KIP-630).
 /// </summary>
 /// <remarks>
-/// A snapshot replaces the log only once it is durable under its final name, and only if the log does not already contain it: otherwise acknowledged
-/// records above the snapshot would be lost. After a crash between the two steps, opening the log applies the same rule.
+/// A snapshot replaces the log only once it is durable under its final name, and only if the log does not already
+/// contain it: otherwise acknowledged records above the snapshot would be lost. After a crash between the two steps,
+/// opening the log applies the same rule.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
@@ -24,7 +26,9 @@ public sealed partial class QuorumMachine
 
         public bool IsComplete => Position == _size;
 
-        /// <summary>False for a piece that does not continue the previous one, or that belongs to another file.</summary>
+        /// <summary>
+        /// False for a piece that does not continue the previous one, or that belongs to another file.
+        /// </summary>
         public bool TryTake(long position, int bytes, long size)
         {
             if (position != Position || bytes <= 0 || bytes > size - position || (_size is { } known && known != size))
@@ -42,11 +46,14 @@ public sealed partial class QuorumMachine
     private RequestSlot _fetchSnapshotSlot = new();
 
     /// <summary>
-    /// Whether the current leader offered the incoming snapshot. Another leader may have other snapshots, or a log that reaches back far enough.
+    /// Whether the current leader offered the incoming snapshot. Another leader may have other snapshots, or a log that
+    /// reaches back far enough.
     /// </summary>
     private bool _isOffered;
 
-    /// <summary>Also false while a complete snapshot is being frozen; the follower sends ordinary fetches meanwhile.</summary>
+    /// <summary>
+    /// Also false while a complete snapshot is being frozen; the follower sends ordinary fetches meanwhile.
+    /// </summary>
     private bool IsFetchingSnapshot => _isOffered && _incoming is { IsComplete: false };
 
     /// <summary>This replica has written a snapshot of committed records to its disk.</summary>
@@ -55,7 +62,10 @@ public sealed partial class QuorumMachine
     /// <summary>The log was cut below one of the snapshots.</summary>
     public void LogCut(SnapshotId snapshot) => _log.CutBelow(snapshot);
 
-    /// <summary>What <see cref="QuorumOutput.FreezeSnapshot"/> asked for is done: the snapshot is whole, and durable under its name.</summary>
+    /// <summary>
+    /// What <see cref="QuorumOutput.FreezeSnapshot"/> asked for is done: the snapshot is whole, and durable under its
+    /// name.
+    /// </summary>
     /// <param name="voters">The snapshot's voters; null if it names none.</param>
     public void SnapshotFrozen(SnapshotId snapshot, VoterSet? voters, long nowMs)
     {
@@ -90,7 +100,8 @@ public sealed partial class QuorumMachine
     {
         if (Role == QuorumRole.Leader)
         {
-            throw new InvalidDataException($"This replica leads epoch {Epoch} without the decided records below offset {snapshot.EndOffset}.");
+            throw new InvalidDataException(
+                $"This replica leads epoch {Epoch} without the decided records below offset {snapshot.EndOffset}.");
         }
 
         _log.StartAt(snapshot, voters);
@@ -119,7 +130,8 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>
-    /// Drops an incomplete snapshot. A snapshot that is being frozen is kept; <see cref="SnapshotFrozen"/> later compares it with the log.
+    /// Drops an incomplete snapshot. A snapshot that is being frozen is kept; <see cref="SnapshotFrozen"/> later
+    /// compares it with the log.
     /// </summary>
     private void DropIncompleteSnapshot()
     {
@@ -136,7 +148,8 @@ public sealed partial class QuorumMachine
         if (IsElectionStateDurable && _fetchSnapshotSlot.IsDue(_now))
         {
             SendRequest(_fetchSnapshotSlot, _leader!.Value,
-                QuorumMessages.FetchSnapshot(_self.ClusterId, _self.Key, Epoch, _incoming!.Id, _incoming.Position, _settings));
+                QuorumMessages.FetchSnapshot(
+                    _self.ClusterId, _self.Key, Epoch, _incoming!.Id, _incoming.Position, _settings));
         }
     }
 
@@ -150,7 +163,9 @@ public sealed partial class QuorumMachine
 
         var leaderId = result.CurrentLeader.LeaderId;
         var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
-        QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
+        QuorumPeer? reportedLeader = reportedEndpoint is null
+            ? null
+            : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
         AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, ResolveLeaderAddress(leaderId, reportedLeader));
         if (isCurrent && IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch) && IsFetchingSnapshot)
         {
@@ -162,8 +177,10 @@ public sealed partial class QuorumMachine
     {
         var incoming = _incoming!;
         var piece = response.UnalignedRecords.Memory;
-        if (response.ErrorCode != ErrorCode.None || incoming.Id != new SnapshotId(response.SnapshotId.EndOffset, response.SnapshotId.Epoch)
-            || piece.Length > _settings.FetchMaxBytes || !incoming.TryTake(response.Position, piece.Length, response.Size))
+        if (response.ErrorCode != ErrorCode.None
+            || incoming.Id != new SnapshotId(response.SnapshotId.EndOffset, response.SnapshotId.Epoch)
+            || piece.Length > _settings.FetchMaxBytes
+            || !incoming.TryTake(response.Position, piece.Length, response.Size))
         {
             // The leader has no such snapshot any more: the next fetch brings its next offer.
             DropIncompleteSnapshot();
@@ -190,7 +207,9 @@ public sealed partial class QuorumMachine
         }
 
         var snapshot = new SnapshotId(partitionRequest.SnapshotId.EndOffset, partitionRequest.SnapshotId.Epoch);
-        var error = partitionRequest.Position < 0 ? ErrorCode.PositionOutOfRange : ValidateFetch(request.ClusterId, request.ReplicaId, partitionRequest.CurrentLeaderEpoch);
+        var error = partitionRequest.Position < 0
+            ? ErrorCode.PositionOutOfRange
+            : ValidateFetch(request.ClusterId, request.ReplicaId, partitionRequest.CurrentLeaderEpoch);
         var response = CreateFetchSnapshotResponse(error ?? ErrorCode.None, partitionRequest);
         if (error is not null)
         {
@@ -202,27 +221,34 @@ public sealed partial class QuorumMachine
         if (request.ReplicaId >= 0)
         {
             var replica = new ReplicaKey(request.ReplicaId, partitionRequest.ReplicaDirectoryId);
-            _leadership!.TryRecordFetch(replica, _log.Voters.Contains(replica), ackedOffset: null, _log.EndOffset, _now, _settings.MaxReplicas);
+            _leadership!.TryRecordFetch(
+                replica, _log.Voters.Contains(replica), ackedOffset: null, _log.EndOffset, _now, _settings.MaxReplicas);
         }
 
         var maxBytes = Math.Clamp(request.MaxBytes, 1, _settings.FetchMaxBytes);
-        _outputs.Add(new QuorumOutput.RespondWithSnapshot(requestId, response, snapshot, partitionRequest.Position, maxBytes));
+        _outputs.Add(
+            new QuorumOutput.RespondWithSnapshot(requestId, response, snapshot, partitionRequest.Position, maxBytes));
     }
 
-    private FetchSnapshotResponse CreateFetchSnapshotResponse(ErrorCode error, FetchSnapshotRequest.PartitionSnapshot partitionRequest) => new()
-    {
-        Topics = [new()
+    private FetchSnapshotResponse CreateFetchSnapshotResponse(
+        ErrorCode error, FetchSnapshotRequest.PartitionSnapshot partitionRequest) => new()
+        {
+            Topics = [new()
         {
             Name = QuorumMessages.Topic,
             Partitions = [new()
             {
                 ErrorCode = error,
-                SnapshotId = new() { EndOffset = partitionRequest.SnapshotId.EndOffset, Epoch = partitionRequest.SnapshotId.Epoch },
+                SnapshotId = new()
+                {
+                    EndOffset = partitionRequest.SnapshotId.EndOffset,
+                    Epoch = partitionRequest.SnapshotId.Epoch,
+                },
                 CurrentLeader = new() { LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch },
                 Position = partitionRequest.Position,
                 UnalignedRecords = Records.Empty,
             }],
         }],
-        NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
-    };
+            NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+        };
 }

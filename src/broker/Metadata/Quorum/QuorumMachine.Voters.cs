@@ -4,16 +4,24 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Changes of the voter set in a running quorum: one at a time, each in force as soon as it is appended (KIP-853).</summary>
+/// <summary>
+/// Changes of the voter set in a running quorum: one at a time, each in force as soon as it is appended (KIP-853).
+/// </summary>
 /// <remarks>
-/// Consecutive voter sets differ in one voter, so their majorities overlap. A change is refused until the leader has committed a record of its own
-/// epoch: before that, it might not know of a change that an earlier leader committed.
+/// Consecutive voter sets differ in one voter, so their majorities overlap. A change is refused until the leader has
+/// committed a record of its own epoch: before that, it might not know of a change that an earlier leader committed.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
-    /// <summary>The pending change. It waits for a new voter to catch up, then for its record to be committed.</summary>
+    /// <summary>
+    /// The pending change. It waits for a new voter to catch up, then for its record to be committed.
+    /// </summary>
     private sealed record VoterChange(
-        long RequestId, Voter? Newcomer, long DeadlineMs, bool AckWhenCommitted, Func<ErrorCode, string?, IResponseMessage> Response)
+        long RequestId,
+        Voter? Newcomer,
+        long DeadlineMs,
+        bool AckWhenCommitted,
+        Func<ErrorCode, string?, IResponseMessage> Response)
     {
         /// <summary>The ApiVersions request to the new voter, at the address that it will have as a voter.</summary>
         public RequestSlot Probe { get; } = new();
@@ -29,7 +37,8 @@ public sealed partial class QuorumMachine
 
     private VoterChange? _voterChange;
 
-    private bool AddressIsOutdated => _log.Voters.Find(_self.Key.Id) is { } own && own.Key == _self.Key && !own.HasEndpoints(_self.Endpoints);
+    private bool AddressIsOutdated =>
+        _log.Voters.Find(_self.Key.Id) is { } own && own.Key == _self.Key && !own.HasEndpoints(_self.Endpoints);
 
     private void OnAddVoter(long requestId, AddRaftVoterRequest request)
     {
@@ -47,7 +56,8 @@ public sealed partial class QuorumMachine
         }
 
         var waitMs = Math.Clamp(request.TimeoutMs, 0, _settings.VoterChangeMaxMs);
-        _voterChange = new VoterChange(requestId, newcomer, _now + waitMs, request.AckWhenCommitted, CreateAddVoterResponse);
+        _voterChange = new VoterChange(
+            requestId, newcomer, _now + waitMs, request.AckWhenCommitted, CreateAddVoterResponse);
     }
 
     private ErrorCode ValidateAddVoter(Voter? newcomer)
@@ -65,14 +75,19 @@ public sealed partial class QuorumMachine
         return _log.Voters.Find(newcomer.Key.Id) is null ? ErrorCode.None : ErrorCode.DuplicateVoter;
     }
 
-    /// <summary>The voter to add. Null if the request is incomplete, or has no endpoint with the same listener name as this replica's.</summary>
+    /// <summary>
+    /// The voter to add. Null if the request is incomplete, or has no endpoint with the same listener name as this
+    /// replica's.
+    /// </summary>
     private Voter? ParseNewVoter(AddRaftVoterRequest request)
     {
         var name = _self.Endpoints[0].Name;
-        var endpoints = request.Listeners.DistinctBy(listener => listener.Name).OrderBy(listener => listener.Name != name)
+        var endpoints = request.Listeners.DistinctBy(listener => listener.Name)
+            .OrderBy(listener => listener.Name != name)
             .Select(listener => new QuorumEndpoint(listener.Name, listener.Host, listener.Port)).ToImmutableArray();
         var isWhole = request.VoterId >= 0 && request.VoterDirectoryId != Guid.Empty
-            && endpoints.Any(endpoint => endpoint.Name == name) && endpoints.All(endpoint => endpoint.Host.Length > 0 && endpoint.Port > 0);
+            && endpoints.Any(endpoint => endpoint.Name == name)
+            && endpoints.All(endpoint => endpoint.Host.Length > 0 && endpoint.Port > 0);
         return isWhole ? new Voter(new ReplicaKey(request.VoterId, request.VoterDirectoryId), endpoints) : null;
     }
 
@@ -91,7 +106,8 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        _voterChange = new VoterChange(requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateRemoveVoterResponse);
+        _voterChange = new VoterChange(
+            requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateRemoveVoterResponse);
         AppendVoters(_log.Voters.Without(request.VoterId));
     }
 
@@ -128,7 +144,8 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        _voterChange = new VoterChange(requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateUpdateVoterResponse);
+        _voterChange = new VoterChange(
+            requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateUpdateVoterResponse);
         AppendVoters(_log.Voters.With(new Voter(key, endpoints)));
     }
 
@@ -158,7 +175,13 @@ public sealed partial class QuorumMachine
         return new UpdateRaftVoterResponse
         {
             ErrorCode = error,
-            CurrentLeader = new() { LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch, Host = at?.Host ?? "", Port = at?.Port ?? 0 },
+            CurrentLeader = new()
+            {
+                LeaderId = LeaderId ?? -1,
+                LeaderEpoch = Epoch,
+                Host = at?.Host ?? "",
+                Port = at?.Port ?? 0,
+            },
         };
     }
 
@@ -223,7 +246,8 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>Whether this leader knows all earlier voter changes, and none is pending.</summary>
-    private bool CanChangeVoters => HighWatermark > _leadership!.EpochStart && _log.VotersOffset < HighWatermark && _voterChange is null;
+    private bool CanChangeVoters =>
+        HighWatermark > _leadership!.EpochStart && _log.VotersOffset < HighWatermark && _voterChange is null;
 
     private static string? DescribeVoterChangeError(ErrorCode error) => error switch
     {
@@ -232,7 +256,8 @@ public sealed partial class QuorumMachine
         ErrorCode.RequestTimedOut => "The change was not decided in time, or another one is under way: try again.",
         ErrorCode.DuplicateVoter => "A voter of this id is in the quorum; remove it first.",
         ErrorCode.VoterNotFound => "The quorum has no voter of this id and directory that others could do without.",
-        ErrorCode.InvalidRequest => "A voter needs an id, a directory id and, to be added, an address under the name of the quorum's listener.",
+        ErrorCode.InvalidRequest =>
+            "A voter needs an id, a directory id and, to be added, an address under the name of the quorum's listener.",
         ErrorCode.InconsistentClusterId => "The request is for another cluster.",
         _ => null,
     };
@@ -259,7 +284,10 @@ public sealed partial class QuorumMachine
         {
             if (change.Probe.IsDue(_now))
             {
-                SendRequest(change.Probe, newcomer.Peer, new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = "1" });
+                SendRequest(
+                    change.Probe,
+                    newcomer.Peer,
+                    new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = "1" });
             }
 
             // Add the voter only if it was caught up recently, so that it does not delay the next commits.
@@ -297,7 +325,9 @@ public sealed partial class QuorumMachine
         }
     }
 
-    /// <summary>Completes the pending change with an error. If its record was appended, it may still be committed.</summary>
+    /// <summary>
+    /// Completes the pending change with an error. If its record was appended, it may still be committed.
+    /// </summary>
     private void FailVoterChange(ErrorCode error, string? message)
     {
         if (_voterChange is { } change)

@@ -9,7 +9,9 @@ public enum QuorumRole
     /// <summary>Knows no leader.</summary>
     Unattached,
 
-    /// <summary>Runs a pre-vote: asks whether it would be elected, before it disturbs the quorum with a new epoch.</summary>
+    /// <summary>
+    /// Runs a pre-vote: asks whether it would be elected, before it disturbs the quorum with a new epoch.
+    /// </summary>
     Prospective,
     Candidate,
     Leader,
@@ -25,12 +27,15 @@ public enum QuorumRole
 /// <param name="Endpoints">Where other replicas reach it. Only the first endpoint is used.</param>
 public sealed record QuorumIdentity(string ClusterId, ReplicaKey Key, ImmutableArray<QuorumEndpoint> Endpoints);
 
-/// <summary>One replica of the metadata quorum as a pure state machine, in KRaft's shape: no I/O, no clock, no threads.</summary>
+/// <summary>
+/// One replica of the metadata quorum as a pure state machine, in KRaft's shape: no I/O, no clock, no threads.
+/// </summary>
 /// <remarks>
-/// The inputs are time, requests, responses and disk completions; <see cref="Drain"/> returns the actions to perform, in order. No message promises
-/// anything that is not on disk. While a new epoch or vote is being written, no response or request is sent. A follower acknowledges records with its
-/// next fetch, sent when the log is flushed up to the fetch offset. A leader counts itself only up to its flushed offset. Not thread-safe. An
-/// exception means a bug or a corrupt log, and the replica must stop.
+/// The inputs are time, requests, responses and disk completions; <see cref="Drain"/> returns the actions to perform,
+/// in order. No message promises anything that is not on disk. While a new epoch or vote is being written, no response
+/// or request is sent. A follower acknowledges records with its next fetch, sent when the log is flushed up to the
+/// fetch offset. A leader counts itself only up to its flushed offset. Not thread-safe. An exception means a bug or a
+/// corrupt log, and the replica must stop.
 /// </remarks>
 public sealed partial class QuorumMachine
 {
@@ -50,13 +55,20 @@ public sealed partial class QuorumMachine
     private long _now;
     private QuorumState? _checkedState;
 
-    /// <summary>When the current role times out: the election has failed, or the leader has been silent for too long.</summary>
+    /// <summary>
+    /// When the current role times out: the election has failed, or the leader has been silent for too long.
+    /// </summary>
     private long _roleEndsMs;
 
     /// <param name="stored">As last written; <see cref="ElectionState.Initial"/> when there is none.</param>
     /// <param name="bootstrap">Addresses to ask for a leader while the log names no voters.</param>
     public QuorumMachine(
-        QuorumIdentity self, QuorumSettings settings, LogOutline log, ElectionState stored, IEnumerable<QuorumPeer> bootstrap, Random random,
+        QuorumIdentity self,
+        QuorumSettings settings,
+        LogOutline log,
+        ElectionState stored,
+        IEnumerable<QuorumPeer> bootstrap,
+        Random random,
         long nowMs)
     {
         _self = self;
@@ -66,7 +78,9 @@ public sealed partial class QuorumMachine
         _now = nowMs;
         _bootstrap = [.. bootstrap];
         // A log written without an election state file still contains its epochs.
-        _election = stored.Epoch >= log.LastEpoch ? stored with { LeaderId = null } : new ElectionState(log.LastEpoch, null, null);
+        _election = stored.Epoch >= log.LastEpoch
+            ? stored with { LeaderId = null }
+            : new ElectionState(log.LastEpoch, null, null);
         // A snapshot holds only committed records.
         HighWatermark = log.Snapshot?.EndOffset ?? 0;
         EnterUnattached();
@@ -84,7 +98,10 @@ public sealed partial class QuorumMachine
 
     public long HighWatermark { get; private set; }
 
-    /// <summary>True if this replica leads, or its leader has responded to it. False while it knows the leader only from other replicas.</summary>
+    /// <summary>
+    /// True if this replica leads, or its leader has responded to it. False while it knows the leader only from other
+    /// replicas.
+    /// </summary>
     public bool HasLeaderContact => Role == QuorumRole.Leader || (Role == QuorumRole.Follower && _hasFetchedFromLeader);
 
     public bool IsVoter => _log.Voters.Contains(_self.Key);
@@ -108,7 +125,10 @@ public sealed partial class QuorumMachine
     /// <summary>True when the current epoch and vote are on disk, so that messages may be sent.</summary>
     private bool IsElectionStateDurable => _writtenVersion >= _promisedVersion;
 
-    /// <summary>A voter that lacks records it has acknowledged must not lead, and its own vote must not count for its shorter log.</summary>
+    /// <summary>
+    /// A voter that lacks records it has acknowledged must not lead, and its own vote must not count for its shorter
+    /// log.
+    /// </summary>
     private bool MayBeCandidate => IsVoter && _log.Lost is null;
 
     /// <summary>The actions that became due since the last call, in order.</summary>
@@ -130,7 +150,9 @@ public sealed partial class QuorumMachine
         RunDueSteps();
     }
 
-    /// <summary>The log is on the disk below <paramref name="offset"/>, as it was in <paramref name="generation"/>.</summary>
+    /// <summary>
+    /// The log is on the disk below <paramref name="offset"/>, as it was in <paramref name="generation"/>.
+    /// </summary>
     public void Flushed(int generation, long offset, long nowMs)
     {
         _now = Math.Max(_now, nowMs);
@@ -154,7 +176,9 @@ public sealed partial class QuorumMachine
         RunDueSteps();
     }
 
-    /// <summary>A request from another replica, or from an administrator; it ends in a response, at once or later, or in a drop.</summary>
+    /// <summary>
+    /// A request from another replica, or from an administrator; it ends in a response, at once or later, or in a drop.
+    /// </summary>
     public void Receive(long requestId, IRequestMessage request, long nowMs)
     {
         _now = Math.Max(_now, nowMs);
@@ -235,7 +259,9 @@ public sealed partial class QuorumMachine
         RunDueSteps();
     }
 
-    /// <summary>Appends one batch as the leader of <paramref name="epoch"/>, stamping its offset and epoch in place.</summary>
+    /// <summary>
+    /// Appends one batch as the leader of <paramref name="epoch"/>, stamping its offset and epoch in place.
+    /// </summary>
     /// <returns>The offset of its last record; null when this replica does not lead in that epoch.</returns>
     public long? Append(int epoch, Memory<byte> batch, long nowMs)
     {
@@ -251,7 +277,8 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>
-    /// Resigns, for example before a shutdown, and notifies the voters. Voters with the longest logs are named first as successors.
+    /// Resigns, for example before a shutdown, and notifies the voters. Voters with the longest logs are named first as
+    /// successors.
     /// </summary>
     public void ResignLeadership(long nowMs)
     {
@@ -264,7 +291,10 @@ public sealed partial class QuorumMachine
         RunDueSteps();
     }
 
-    /// <summary>Performs the steps that the time and the last input made due. Nothing is sent until the epoch and vote are on disk.</summary>
+    /// <summary>
+    /// Performs the steps that the time and the last input made due. Nothing is sent until the epoch and vote are on
+    /// disk.
+    /// </summary>
     private void RunDueSteps()
     {
         // A role that ends hands over to the next, which may have to send at once: a few steps, never many.
@@ -294,7 +324,10 @@ public sealed partial class QuorumMachine
         }
         while (Role != before);
 
-        if (Invariant.Enabled) CheckInvariants();
+        if (Invariant.Enabled)
+        {
+            CheckInvariants();
+        }
     }
 
     private void CheckInvariants()
@@ -326,7 +359,10 @@ public sealed partial class QuorumMachine
         VotersOffset = _log.VotersOffset,
     };
 
-    /// <summary>Changes the election state. Outgoing messages wait until a new epoch or vote is on disk, but not for a new leader id.</summary>
+    /// <summary>
+    /// Changes the election state. Outgoing messages wait until a new epoch or vote is on disk, but not for a new
+    /// leader id.
+    /// </summary>
     private void SetElectionState(ElectionState state)
     {
         if (state == _election)
@@ -360,7 +396,11 @@ public sealed partial class QuorumMachine
 
     private void SendRequest(RequestSlot slot, QuorumPeer to, IRequestMessage request)
     {
-        if (Invariant.Enabled) Invariant.Check(IsElectionStateDurable);
+        if (Invariant.Enabled)
+        {
+            Invariant.Check(IsElectionStateDurable);
+        }
+
         var token = ++_lastToken;
         slot.Sent(token);
         _outputs.Add(new QuorumOutput.Send(token, to, request));

@@ -43,11 +43,12 @@ internal static class QuorumMessages
     public static FetchSnapshotResponse.PartitionSnapshot? Partition(FetchSnapshotResponse response) =>
         response.Topics is [{ Name: Topic, Partitions: [{ Index: 0 } only] }] ? only : null;
 
-    public static VoteRequest Vote(string clusterId, ReplicaKey self, ReplicaKey voter, int epoch, bool preVote, LogOutline log) => new()
-    {
-        ClusterId = clusterId,
-        VoterId = voter.Id,
-        Topics = [new()
+    public static VoteRequest Vote(
+        string clusterId, ReplicaKey self, ReplicaKey voter, int epoch, bool preVote, LogOutline log) => new()
+        {
+            ClusterId = clusterId,
+            VoterId = voter.Id,
+            Topics = [new()
         {
             TopicName = Topic,
             Partitions = [new()
@@ -61,7 +62,7 @@ internal static class QuorumMessages
                 PreVote = preVote,
             }],
         }],
-    };
+        };
 
     public static BeginQuorumEpochRequest Begin(
         string clusterId, int leader, ReplicaKey voter, int epoch, ImmutableArray<QuorumEndpoint> endpoints) => new()
@@ -74,11 +75,20 @@ internal static class QuorumMessages
                 Partitions = [new() { VoterDirectoryId = voter.DirectoryId, LeaderId = leader, LeaderEpoch = epoch }]
             }],
             LeaderEndpoints = [.. endpoints.Select(
-                endpoint => new BeginQuorumEpochRequest.LeaderEndpoint { Name = endpoint.Name, Host = endpoint.Host, Port = endpoint.Port })],
+                endpoint => new BeginQuorumEpochRequest.LeaderEndpoint
+                {
+                    Name = endpoint.Name,
+                    Host = endpoint.Host,
+                    Port = endpoint.Port,
+                })],
         };
 
     public static EndQuorumEpochRequest End(
-        string clusterId, int leader, int epoch, IEnumerable<ReplicaKey> successors, ImmutableArray<QuorumEndpoint> endpoints) => new()
+        string clusterId,
+        int leader,
+        int epoch,
+        IEnumerable<ReplicaKey> successors,
+        ImmutableArray<QuorumEndpoint> endpoints) => new()
         {
             ClusterId = clusterId,
             Topics = [new()
@@ -89,52 +99,63 @@ internal static class QuorumMessages
                     LeaderId = leader,
                     LeaderEpoch = epoch,
                     PreferredCandidates = [.. successors.Select(
-                        key => new EndQuorumEpochRequest.ReplicaInfo { CandidateId = key.Id, CandidateDirectoryId = key.DirectoryId })],
+                        key => new EndQuorumEpochRequest.ReplicaInfo
+                        {
+                            CandidateId = key.Id,
+                            CandidateDirectoryId = key.DirectoryId,
+                        })],
                 }],
             }],
             LeaderEndpoints = [.. endpoints.Select(
-                endpoint => new EndQuorumEpochRequest.LeaderEndpoint { Name = endpoint.Name, Host = endpoint.Host, Port = endpoint.Port })],
+                endpoint => new EndQuorumEpochRequest.LeaderEndpoint
+                {
+                    Name = endpoint.Name,
+                    Host = endpoint.Host,
+                    Port = endpoint.Port,
+                })],
         };
 
     public static FetchSnapshotRequest FetchSnapshot(
-        string clusterId, ReplicaKey self, int epoch, SnapshotId snapshot, long position, QuorumSettings settings) => new()
-        {
-            ClusterId = clusterId,
-            ReplicaId = self.Id,
-            MaxBytes = settings.FetchMaxBytes,
-            Topics = [new()
+        string clusterId, ReplicaKey self, int epoch, SnapshotId snapshot, long position, QuorumSettings settings) =>
+            new()
             {
-                Name = Topic,
-                Partitions = [new()
+                ClusterId = clusterId,
+                ReplicaId = self.Id,
+                MaxBytes = settings.FetchMaxBytes,
+                Topics = [new()
                 {
-                    CurrentLeaderEpoch = epoch,
-                    SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch },
-                    Position = position,
-                    ReplicaDirectoryId = self.DirectoryId,
+                    Name = Topic,
+                    Partitions = [new()
+                    {
+                        CurrentLeaderEpoch = epoch,
+                        SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch },
+                        Position = position,
+                        ReplicaDirectoryId = self.DirectoryId,
+                    }],
                 }],
-            }],
-        };
+            };
 
     public static FetchRequest Fetch(
-        string clusterId, ReplicaKey self, int epoch, LogOutline log, long highWatermark, QuorumSettings settings) => new()
-        {
-            ClusterId = clusterId,
-            ReplicaState = new() { ReplicaId = self.Id },
-            MaxWaitMs = settings.FetchMaxWaitMs,
-            MaxBytes = log.FlushedOffset == log.EndOffset ? settings.FetchMaxBytes : 1,
-            Topics = [new()
+        string clusterId, ReplicaKey self, int epoch, LogOutline log, long highWatermark, QuorumSettings settings) =>
+            new()
             {
-                Topic = Topic,
-                TopicId = TopicId,
-                Partitions = [new()
+                ClusterId = clusterId,
+                ReplicaState = new() { ReplicaId = self.Id },
+                MaxWaitMs = settings.FetchMaxWaitMs,
+                MaxBytes = log.FlushedOffset == log.EndOffset ? settings.FetchMaxBytes : 1,
+                Topics = [new()
                 {
-                    CurrentLeaderEpoch = epoch,
-                    FetchOffset = log.FlushedOffset,
-                    LastFetchedEpoch = log.FlushedEpoch,
-                    PartitionMaxBytes = settings.FetchMaxBytes,
-                    ReplicaDirectoryId = self.DirectoryId,
-                    HighWatermark = highWatermark,
+                    Topic = Topic,
+                    TopicId = TopicId,
+                    Partitions = [new()
+                    {
+                        CurrentLeaderEpoch = epoch,
+                        FetchOffset = log.FlushedOffset,
+                        LastFetchedEpoch = log.FlushedEpoch,
+                        PartitionMaxBytes = settings.FetchMaxBytes,
+                        ReplicaDirectoryId = self.DirectoryId,
+                        HighWatermark = highWatermark,
+                    }],
                 }],
-            }],
-        };
+            };
 }

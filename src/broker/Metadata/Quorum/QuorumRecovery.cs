@@ -3,10 +3,14 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Compares a replica's files with its checkpoint before the log is opened, and removes the part of the log that cannot be used.</summary>
+/// <summary>
+/// Compares a replica's files with its checkpoint before the log is opened, and removes the part of the log that cannot
+/// be used.
+/// </summary>
 /// <remarks>
-/// Nothing is changed until it is known that the replica may start. Files that held acknowledged records are kept as <c>….damaged</c>.
-/// The checkpoint stays as it is, so the next start comes to the same result after a crash at any step.
+/// Nothing is changed until it is known that the replica may start. Files that held acknowledged records are kept as
+/// <c>….damaged</c>. The checkpoint stays as it is, so the next start comes to the same result after a crash at any
+/// step.
 /// </remarks>
 internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpointFile, LogEnvironment environment)
 {
@@ -19,10 +23,13 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     /// <summary>What the replica may have acknowledged and no longer has; null if it lost nothing.</summary>
     public LogExtent? Lost { get; private set; }
 
-    /// <exception cref="InvalidDataException">The damage cannot be repaired. The message says what can be done.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The damage cannot be repaired. The message says what can be done.
+    /// </exception>
     public void Run()
     {
-        // Without a checkpoint the directory is new, or from a version without checkpoints, or an operator has accepted a loss.
+        // Without a checkpoint the directory is new, or from a version without checkpoints, or an operator has accepted
+        // a loss.
         if (checkpointFile.Exists)
         {
             CompareWithCheckpoint();
@@ -46,11 +53,13 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         }
 
         var election = RestoreElection(checkpoint.Election);
-        // A later epoch in quorum-state means that a version without checkpoints ran meanwhile, which may have replaced uncommitted records.
+        // A later epoch in quorum-state means that a version without checkpoints ran meanwhile, which may have replaced
+        // uncommitted records.
         var isCurrent = election.Epoch == checkpoint.Election.Epoch;
-        var segments = SegmentScan.OfFolder(_disk, folder, header => isCurrent && checkpoint.Log.EpochAt(header.BaseOffset) is { } epoch
-            ? header.LeaderEpoch == epoch
-            : header.LeaderEpoch <= election.Epoch);
+        var segments = SegmentScan.OfFolder(
+            _disk, folder, header => isCurrent && checkpoint.Log.EpochAt(header.BaseOffset) is { } epoch
+                ? header.LeaderEpoch == epoch
+                : header.LeaderEpoch <= election.Epoch);
         ReadSnapshot();
         var usable = FindUsableSegments(segments);
         var end = FindLogEnd(usable);
@@ -60,7 +69,8 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         }
         else if (usable.Count < segments.Count)
         {
-            QuorumEvents.SegmentsUnused(environment.Logger, segments.Count - usable.Count, string.Join("; ", _problems));
+            QuorumEvents.SegmentsUnused(
+                environment.Logger, segments.Count - usable.Count, string.Join("; ", _problems));
         }
 
         SetAsideUnusableFiles(usable, segments);
@@ -94,7 +104,8 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         var file = new QuorumStateFile(_disk, folder);
         if (file.TryRead() is { } stored)
         {
-            var keepsVote = stored.Epoch == promised.Epoch && (promised.Voted is null || promised.Voted == stored.Voted);
+            var keepsVote = stored.Epoch == promised.Epoch
+                && (promised.Voted is null || promised.Voted == stored.Voted);
             if (stored.Epoch > promised.Epoch || keepsVote)
             {
                 return stored;
@@ -132,7 +143,8 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
             return [];
         }
 
-        bool IsContinued(int index) => segments[index].Problem is null && segments[index].EndOffset == segments[index + 1].BaseOffset;
+        bool IsContinued(int index) =>
+            segments[index].Problem is null && segments[index].EndOffset == segments[index + 1].BaseOffset;
         var last = first;
         while (last + 1 < segments.Count && IsContinued(last))
         {
@@ -146,7 +158,8 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
 
         _problems.AddRange(segments
             .Where((segment, index) => index + 1 < segments.Count ? !IsContinued(index) : segment.Problem is not null)
-            .Select(segment => $"'{segment.Path}' has {segment.Problem ?? "no successor"} at byte {segment.IntactBytes}"));
+            .Select(
+                segment => $"'{segment.Path}' has {segment.Problem ?? "no successor"} at byte {segment.IntactBytes}"));
         return segments[first..(last + 1)];
     }
 
@@ -157,7 +170,9 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
 
     private void ReportLoss(LogExtent acknowledged, EpochEnd end)
     {
-        var cause = _problems.Count > 0 ? string.Join("; ", _problems) : $"the last segment in '{folder}' is too short, or a later one is missing";
+        var cause = _problems.Count > 0
+            ? string.Join("; ", _problems)
+            : $"the last segment in '{folder}' is too short, or a later one is missing";
         if (acknowledged.IsSoleVoter)
         {
             throw new InvalidDataException(

@@ -7,8 +7,13 @@ using Milena.Storage;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Kafka's file <c>quorum-state</c> beside the metadata log: the epoch and the vote, as one line of JSON.</summary>
-/// <remarks>Replaced as a whole, and durable when <see cref="Write"/> returns. Version 1 is written, 0 (without directory ids) is read too.</remarks>
+/// <summary>
+/// Kafka's file <c>quorum-state</c> beside the metadata log: the epoch and the vote, as one line of JSON.
+/// </summary>
+/// <remarks>
+/// Replaced as a whole, and durable when <see cref="Write"/> returns. Version 1 is written, 0 (without directory ids)
+/// is read too.
+/// </remarks>
 public sealed class QuorumStateFile(IDisk disk, string folder)
 {
     public const string FileName = "quorum-state";
@@ -19,7 +24,9 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
     private readonly string _path = Path.Combine(folder, FileName);
 
     /// <summary><see cref="ElectionState.Initial"/> when there is no file.</summary>
-    /// <exception cref="InvalidDataException">The file cannot be read. It may contain a vote, so the replica must not join the quorum.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The file cannot be read. It may contain a vote, so the replica must not join the quorum.
+    /// </exception>
     public ElectionState Read() => disk.FileExists(_path) ? ReadFile() : ElectionState.Initial;
 
     /// <summary>Null when the file is missing or damaged.</summary>
@@ -51,9 +58,11 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
         {
             return ParseElectionState(JsonNode.Parse(disk.ReadAll(_path)));
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException or ArgumentException)
+        catch (Exception e)
+            when (e is JsonException or InvalidOperationException or FormatException or ArgumentException)
         {
-            throw new InvalidDataException($"'{_path}' cannot be read, and with it the vote of this replica: {e.Message}", e);
+            throw new InvalidDataException(
+                $"'{_path}' cannot be read, and with it the vote of this replica: {e.Message}", e);
         }
     }
 

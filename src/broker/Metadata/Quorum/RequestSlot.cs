@@ -1,6 +1,8 @@
 namespace Milena.Metadata.Quorum;
 
-/// <summary>One kind of request to one peer: at most one is under way, and a failed one is repeated after a while.</summary>
+/// <summary>
+/// One kind of request to one peer: at most one is under way, and a failed one is repeated after a while.
+/// </summary>
 internal sealed class RequestSlot
 {
     private const long Idle = 0;

@@ -6,8 +6,11 @@ namespace Milena.Metadata.Quorum;
 /// <summary>The intact beginning of one segment of the metadata log.</summary>
 /// <param name="EndOffset">The offset after the last intact batch.</param>
 /// <param name="LastEpoch">The epoch of that batch; 0 if there is none.</param>
-/// <param name="Problem">What is wrong with the bytes at <paramref name="IntactBytes"/>; null if the file ends there.</param>
-internal sealed record SegmentScan(string Path, long BaseOffset, long EndOffset, int LastEpoch, long IntactBytes, string? Problem)
+/// <param name="Problem">
+/// What is wrong with the bytes at <paramref name="IntactBytes"/>; null if the file ends there.
+/// </param>
+internal sealed record SegmentScan(
+    string Path, long BaseOffset, long EndOffset, int LastEpoch, long IntactBytes, string? Problem)
 {
     /// <summary>Reads every segment of the folder, in the order of their offsets. Changes nothing.</summary>
     /// <param name="hasValidEpoch">Whether the batch can be of the epoch that its header names.</param>
@@ -25,7 +28,8 @@ internal sealed record SegmentScan(string Path, long BaseOffset, long EndOffset,
         return segments;
     }
 
-    private static SegmentScan ScanSegment(IDisk disk, string path, long baseOffset, Func<RecordBatchHeader, bool> hasValidEpoch)
+    private static SegmentScan ScanSegment(
+        IDisk disk, string path, long baseOffset, Func<RecordBatchHeader, bool> hasValidEpoch)
     {
         using var file = disk.Open(path, FileOpenMode.Read);
         var length = disk.FileLength(path);
@@ -34,7 +38,8 @@ internal sealed record SegmentScan(string Path, long BaseOffset, long EndOffset,
         while (scan.IntactBytes < length)
         {
             var read = file.Read(scan.IntactBytes, buffer.AsSpan(0, RecordBatchHeader.Size));
-            if (RecordBatchHeader.TryRead(buffer.AsSpan(0, read), out var header) != ErrorCode.None || header.SizeInBytes > length - scan.IntactBytes)
+            if (RecordBatchHeader.TryRead(buffer.AsSpan(0, read), out var header) != ErrorCode.None
+                || header.SizeInBytes > length - scan.IntactBytes)
             {
                 return scan with { Problem = "no whole batch" };
             }
@@ -55,7 +60,12 @@ internal sealed record SegmentScan(string Path, long BaseOffset, long EndOffset,
                 return scan with { Problem = "a batch with a wrong offset or epoch" };
             }
 
-            scan = scan with { EndOffset = header.NextOffset, LastEpoch = header.LeaderEpoch, IntactBytes = scan.IntactBytes + batch.Length };
+            scan = scan with
+            {
+                EndOffset = header.NextOffset,
+                LastEpoch = header.LeaderEpoch,
+                IntactBytes = scan.IntactBytes + batch.Length,
+            };
         }
 
         return scan;

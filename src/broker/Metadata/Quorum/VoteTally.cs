@@ -33,10 +33,13 @@ internal sealed class VoteTally
     public bool IsLost(VoterSet voters) => CountVotes(voters, granted: false) > voters.Count - voters.Majority;
 
     /// <summary>
-    /// A voter refused, and all others have voted or are unreachable: two candidates split the vote while the remaining voters are down.
+    /// A voter refused, and all others have voted or are unreachable: two candidates split the vote while the remaining
+    /// voters are down.
     /// </summary>
     public bool IsStuck(VoterSet voters) =>
-        CountVotes(voters, granted: false) > 0 && voters.All.All(voter => HasVoted(voter.Key) || _silent.Contains(voter.Key));
+        CountVotes(voters, granted: false) > 0
+        && voters.All.All(voter => HasVoted(voter.Key) || _silent.Contains(voter.Key));
 
-    private int CountVotes(VoterSet voters, bool granted) => _votes.Count(vote => vote.Value == granted && voters.Contains(vote.Key));
+    private int CountVotes(VoterSet voters, bool granted) =>
+        _votes.Count(vote => vote.Value == granted && voters.Contains(vote.Key));
 }

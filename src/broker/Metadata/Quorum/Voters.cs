@@ -3,7 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>A replica of the metadata log: a node, and the directory that its log lies in. An emptied disk is another replica (KIP-853).</summary>
+/// <summary>
+/// A replica of the metadata log: a node, and the directory that its log lies in. An emptied disk is another replica
+/// (KIP-853).
+/// </summary>
 public readonly record struct ReplicaKey(int Id, Guid DirectoryId)
 {
     public override string ToString() => $"{Id}:{Model.Uuid.ToText(DirectoryId)}";
@@ -19,10 +22,13 @@ public sealed record Voter(ReplicaKey Key, ImmutableArray<QuorumEndpoint> Endpoi
 {
     public QuorumPeer Peer => new(Key.Id, Endpoints[0].Host, Endpoints[0].Port);
 
-    public bool HasEndpoints(ImmutableArray<QuorumEndpoint> endpoints) => Endpoints.AsSpan().SequenceEqual(endpoints.AsSpan());
+    public bool HasEndpoints(ImmutableArray<QuorumEndpoint> endpoints) =>
+        Endpoints.AsSpan().SequenceEqual(endpoints.AsSpan());
 }
 
-/// <summary>The replicas that vote and whose copies count for a commit, as a VotersRecord in the log declares them.</summary>
+/// <summary>
+/// The replicas that vote and whose copies count for a commit, as a VotersRecord in the log declares them.
+/// </summary>
 public sealed class VoterSet
 {
     /// <summary>The level of kraft.version at which every quorum here works, from its first record on.</summary>
@@ -40,7 +46,8 @@ public sealed class VoterSet
 
     public int Majority => (_voters.Count / 2) + 1;
 
-    public static VoterSet Of(params IEnumerable<Voter> voters) => new(voters.ToImmutableSortedDictionary(voter => voter.Key.Id, voter => voter));
+    public static VoterSet Of(params IEnumerable<Voter> voters) =>
+        new(voters.ToImmutableSortedDictionary(voter => voter.Key.Id, voter => voter));
 
     /// <summary>Null for a record that names a voter twice, or one without an address.</summary>
     public static VoterSet? FromRecord(VotersRecord record)
@@ -53,7 +60,8 @@ public sealed class VoterSet
                 return null;
             }
 
-            var endpoints = voter.Endpoints.Select(endpoint => new QuorumEndpoint(endpoint.Name, endpoint.Host, endpoint.Port));
+            var endpoints = voter.Endpoints.Select(
+                endpoint => new QuorumEndpoint(endpoint.Name, endpoint.Host, endpoint.Port));
             voters.Add(voter.VoterId, new Voter(new ReplicaKey(voter.VoterId, voter.VoterDirectoryId), [.. endpoints]));
         }
 

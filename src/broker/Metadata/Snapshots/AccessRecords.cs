@@ -7,8 +7,9 @@ namespace Milena.Metadata.Snapshots;
 /// <summary>The records that rebuild users, rules, quotas and delegation tokens, in a deterministic order.</summary>
 internal static class AccessRecords
 {
-    public static IEnumerable<IMessage> Of(AccessImage access) => CreateQuotaRecords(access).Concat(CreateAclRecords(access)).Concat(CreateCredentialRecords(access))
-        .Concat(access.Tokens.Values.OrderBy(token => token.Id, StringComparer.Ordinal).Select(Of));
+    public static IEnumerable<IMessage> Of(AccessImage access) =>
+        CreateQuotaRecords(access).Concat(CreateAclRecords(access)).Concat(CreateCredentialRecords(access))
+            .Concat(access.Tokens.Values.OrderBy(token => token.Id, StringComparer.Ordinal).Select(Of));
 
     public static DelegationTokenRecord Of(IssuedToken token) => new()
     {
@@ -36,7 +37,11 @@ internal static class AccessRecords
         from quota in entity.Value
         select new ClientQuotaRecord
         {
-            Entity = [.. entity.Key.Parts.Select(part => new ClientQuotaRecord.EntityData { EntityType = part.Type, EntityName = part.Name })],
+            Entity =
+            [
+                .. entity.Key.Parts.Select(
+                    part => new ClientQuotaRecord.EntityData { EntityType = part.Type, EntityName = part.Name }),
+            ],
             Key = quota.Key,
             Value = quota.Value,
         };

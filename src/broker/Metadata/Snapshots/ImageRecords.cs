@@ -5,10 +5,12 @@ using Milena.Protocol;
 namespace Milena.Metadata.Snapshots;
 
 /// <summary>
-/// An image as the metadata records that rebuild it from nothing, in Kafka's order: features, brokers, topics, settings, producer
-/// ids, users and rules.
+/// An image as the metadata records that rebuild it from nothing, in Kafka's order: features, brokers, topics,
+/// settings, producer ids, users and rules.
 /// </summary>
-/// <remarks>The same image gives the same records on every node, so that two snapshots of it are the same bytes.</remarks>
+/// <remarks>
+/// The same image gives the same records on every node, so that two snapshots of it are the same bytes.
+/// </remarks>
 public static class ImageRecords
 {
     private const int NoBroker = -1;
@@ -42,7 +44,12 @@ public static class ImageRecords
         if (image.NextProducerId > 0)
         {
             // The snapshot need not say which broker took the last block.
-            yield return new ProducerIdsRecord { BrokerId = NoBroker, BrokerEpoch = -1, NextProducerId = image.NextProducerId };
+            yield return new ProducerIdsRecord
+            {
+                BrokerId = NoBroker,
+                BrokerEpoch = -1,
+                NextProducerId = image.NextProducerId,
+            };
         }
 
         foreach (var record in AccessRecords.Of(image.Access))
@@ -52,9 +59,16 @@ public static class ImageRecords
     }
 
     private static IEnumerable<ConfigRecord> CreateConfigRecords(MetadataImage image) =>
-        from resource in image.Configs.Keys.OrderBy(resource => resource.Type).ThenBy(resource => resource.Name, StringComparer.Ordinal)
+        from resource in image.Configs.Keys.OrderBy(resource => resource.Type)
+            .ThenBy(resource => resource.Name, StringComparer.Ordinal)
         from config in image.Configs[resource]
-        select new ConfigRecord { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Name = config.Key, Value = config.Value };
+        select new ConfigRecord
+        {
+            ResourceType = (sbyte)resource.Type,
+            ResourceName = resource.Name,
+            Name = config.Key,
+            Value = config.Value,
+        };
 
     internal static RegisterBrokerRecord Of(BrokerRegistration broker) => new()
     {

@@ -29,7 +29,8 @@ public sealed class SnapshotFolder(IDisk disk, string folder)
     /// <summary>Deletes what an interrupted process was still writing.</summary>
     public void DeleteParts()
     {
-        foreach (var path in disk.Files(folder).Where(path => path.EndsWith(SnapshotId.Suffix + SnapshotPart.Suffix, StringComparison.Ordinal)))
+        foreach (var path in disk.Files(folder)
+            .Where(path => path.EndsWith(SnapshotId.Suffix + SnapshotPart.Suffix, StringComparison.Ordinal)))
         {
             disk.DeleteFile(path);
         }
@@ -40,7 +41,8 @@ public sealed class SnapshotFolder(IDisk disk, string folder)
 
     /// <summary>Writes a snapshot; when this returns it is durable under its name.</summary>
     /// <param name="voters">The quorum's voters, if any.</param>
-    public void Write(SnapshotId id, long lastContainedTimestampMs, IEnumerable<IMessage> records, VotersRecord? voters = null)
+    public void Write(
+        SnapshotId id, long lastContainedTimestampMs, IEnumerable<IMessage> records, VotersRecord? voters = null)
     {
         using var part = Begin(id);
         foreach (var batch in SnapshotBatches.Of(id, lastContainedTimestampMs, records, voters))

@@ -6,11 +6,12 @@ using Milena.Platform;
 namespace Milena.Metadata.Snapshots;
 
 /// <summary>
-/// Writes this node's committed image as a snapshot when one is due. Runs on a background thread, which is safe because images are immutable.
+/// Writes this node's committed image as a snapshot when one is due. Runs on a background thread, which is safe because
+/// images are immutable.
 /// </summary>
 /// <remarks>
-/// One snapshot at a time. A failed write is logged and retried later: the log still holds everything, and the log's next write
-/// shows whether the disk has failed.
+/// One snapshot at a time. A failed write is logged and retried later: the log still holds everything, and the log's
+/// next write shows whether the disk has failed.
 /// </remarks>
 public sealed class SnapshotGenerator : IAsyncDisposable
 {
@@ -27,7 +28,8 @@ public sealed class SnapshotGenerator : IAsyncDisposable
     private bool _stopped;
 
     /// <param name="current">The image of what is committed; asked for on any thread.</param>
-    public SnapshotGenerator(IMetadataLog log, Func<MetadataImage> current, MetadataLogSettings settings, TimeProvider time, ILogger logger)
+    public SnapshotGenerator(
+        IMetadataLog log, Func<MetadataImage> current, MetadataLogSettings settings, TimeProvider time, ILogger logger)
     {
         _log = log;
         _current = current;
@@ -38,7 +40,8 @@ public sealed class SnapshotGenerator : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts a snapshot if one is due; called after a commit and by a timer. Does not block, because the metadata log's thread calls it.
+    /// Starts a snapshot if one is due; called after a commit and by a timer. Does not block, because the metadata
+    /// log's thread calls it.
     /// </summary>
     public void Check()
     {

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Metadata.Snapshots;
 
-/// <summary>Names a snapshot: the image of every metadata record below an offset, the last of which was written in an epoch.</summary>
+/// <summary>
+/// Names a snapshot: the image of every metadata record below an offset, the last of which was written in an epoch.
+/// </summary>
 /// <remarks>In a file's name as Kafka has it: <c>{end offset, 20 digits}-{epoch, 10 digits}.checkpoint</c>.</remarks>
 public readonly record struct SnapshotId(long EndOffset, int Epoch) : IComparable<SnapshotId>
 {
@@ -12,7 +14,9 @@ public readonly record struct SnapshotId(long EndOffset, int Epoch) : IComparabl
 
     public string FileName => string.Create(CultureInfo.InvariantCulture, $"{EndOffset:D20}-{Epoch:D10}{Suffix}");
 
-    /// <summary>Parses the id from a file name. False for any other file, including a snapshot that is still being written.</summary>
+    /// <summary>
+    /// Parses the id from a file name. False for any other file, including a snapshot that is still being written.
+    /// </summary>
     public static bool TryParse(string path, out SnapshotId id)
     {
         id = default;
@@ -24,8 +28,13 @@ public readonly record struct SnapshotId(long EndOffset, int Epoch) : IComparabl
             return false;
         }
 
-        var parsed = long.TryParse(name[..OffsetDigits], NumberStyles.None, CultureInfo.InvariantCulture, out var endOffset)
-            & int.TryParse(name.Slice(OffsetDigits + 1, EpochDigits), NumberStyles.None, CultureInfo.InvariantCulture, out var epoch);
+        var parsed = long.TryParse(
+            name[..OffsetDigits], NumberStyles.None, CultureInfo.InvariantCulture, out var endOffset)
+            & int.TryParse(
+                name.Slice(OffsetDigits + 1, EpochDigits),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var epoch);
         id = new SnapshotId(endOffset, epoch);
         return parsed;
     }

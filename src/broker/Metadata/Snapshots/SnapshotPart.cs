@@ -4,9 +4,13 @@ using Milena.Storage;
 namespace Milena.Metadata.Snapshots;
 
 /// <summary>
-/// A snapshot that is being written, from an image or from the quorum's leader. It does not count as a snapshot until it is complete.
+/// A snapshot that is being written, from an image or from the quorum's leader. It does not count as a snapshot until
+/// it is complete.
 /// </summary>
-/// <remarks>Written under the name <c>….checkpoint.part</c>. One writer. Any call may throw a disk error; the part is then abandoned.</remarks>
+/// <remarks>
+/// Written under the name <c>….checkpoint.part</c>. One writer. Any call may throw a disk error; the part is then
+/// abandoned.
+/// </remarks>
 public sealed class SnapshotPart : IDisposable
 {
     public const string Suffix = ".part";
@@ -38,7 +42,8 @@ public sealed class SnapshotPart : IDisposable
     }
 
     /// <summary>
-    /// Reads the appended bytes with <see cref="SnapshotReader.TryRead"/>. Fetched bytes must be checked this way before they are frozen.
+    /// Reads the appended bytes with <see cref="SnapshotReader.TryRead"/>. Fetched bytes must be checked this way
+    /// before they are frozen.
     /// </summary>
     public bool TryRead([NotNullWhen(true)] out Snapshot? snapshot, out string problem)
     {
@@ -46,7 +51,9 @@ public sealed class SnapshotPart : IDisposable
         return SnapshotReader.TryRead(_file, Length, Id, out snapshot, out problem);
     }
 
-    /// <summary>Syncs the file, renames it, then syncs the folder. In this order a crash leaves the whole snapshot or none.</summary>
+    /// <summary>
+    /// Syncs the file, renames it, then syncs the folder. In this order a crash leaves the whole snapshot or none.
+    /// </summary>
     public void Freeze()
     {
         ObjectDisposedException.ThrowIf(_file is null, this);

@@ -9,9 +9,12 @@ namespace Milena.Metadata.Snapshots;
 /// <summary>A snapshot that was read from its header to its footer.</summary>
 /// <param name="LastContainedTimestampMs">When the last record that it contains was written to the log.</param>
 /// <param name="Voters">The quorum's voters; null if the snapshot names none.</param>
-public sealed record Snapshot(SnapshotId Id, long LastContainedTimestampMs, IReadOnlyList<IMessage> Records, VotersRecord? Voters);
+public sealed record Snapshot(
+    SnapshotId Id, long LastContainedTimestampMs, IReadOnlyList<IMessage> Records, VotersRecord? Voters);
 
-/// <summary>Reads and validates a snapshot: CRCs, offsets, header and footer are checked before any record is returned.</summary>
+/// <summary>
+/// Reads and validates a snapshot: CRCs, offsets, header and footer are checked before any record is returned.
+/// </summary>
 /// <remarks>Control records other than header, footer and voters are skipped. An instance reads one snapshot.</remarks>
 public sealed class SnapshotReader
 {
@@ -23,16 +26,26 @@ public sealed class SnapshotReader
     private bool _skipsData;
 
     /// <param name="problem">If the result is false: one sentence on how the file is torn or corrupt.</param>
-    /// <exception cref="InvalidDataException">The bytes are intact, and a record in them is one that this version does not know.</exception>
-    public static bool TryRead(IDiskFile file, long length, SnapshotId id, [NotNullWhen(true)] out Snapshot? snapshot, out string problem) =>
+    /// <exception cref="InvalidDataException">
+    /// The bytes are intact, and a record in them is one that this version does not know.
+    /// </exception>
+    public static bool TryRead(
+        IDiskFile file, long length, SnapshotId id, [NotNullWhen(true)] out Snapshot? snapshot, out string problem) =>
         TryRead(new SnapshotReader(), file, length, id, out snapshot, out problem);
 
-    /// <summary>Makes the same checks of the bytes, without the time and memory that decoding the image takes.</summary>
+    /// <summary>
+    /// Makes the same checks of the bytes, without the time and memory that decoding the image takes.
+    /// </summary>
     public static bool IsIntact(IDiskFile file, long length, SnapshotId id, out string problem) =>
         TryRead(new SnapshotReader { _skipsData = true }, file, length, id, out _, out problem);
 
     private static bool TryRead(
-        SnapshotReader reader, IDiskFile file, long length, SnapshotId id, [NotNullWhen(true)] out Snapshot? snapshot, out string problem)
+        SnapshotReader reader,
+        IDiskFile file,
+        long length,
+        SnapshotId id,
+        [NotNullWhen(true)] out Snapshot? snapshot,
+        out string problem)
     {
         snapshot = null;
         for (long position = 0; position < length;)
@@ -68,14 +81,20 @@ public sealed class SnapshotReader
         return true;
     }
 
-    /// <summary>The time of the last record that a snapshot contains, from its header alone; null when that is damaged.</summary>
+    /// <summary>
+    /// The time of the last record that a snapshot contains, from its header alone; null when that is damaged.
+    /// </summary>
     public static long? TryReadTimestamp(IDiskFile file, long length)
     {
         var reader = new SnapshotReader();
-        return TryReadBatch(file, 0, length, out var header, out var batch, out _) && reader.ConsumeBatch(header, batch) is null ? reader._timestampMs : null;
+        return TryReadBatch(file, 0, length, out var header, out var batch, out _)
+            && reader.ConsumeBatch(header, batch) is null
+            ? reader._timestampMs
+            : null;
     }
 
-    private static bool TryReadBatch(IDiskFile file, long position, long length, out RecordBatchHeader header, out byte[] batch, out string problem)
+    private static bool TryReadBatch(
+        IDiskFile file, long position, long length, out RecordBatchHeader header, out byte[] batch, out string problem)
     {
         batch = [];
         Span<byte> head = stackalloc byte[RecordBatchHeader.Size];
@@ -119,7 +138,11 @@ public sealed class SnapshotReader
         }
 
         if (!Compression.TryDecompress(
-            header.Codec, batch.AsSpan(RecordBatchHeader.Size), Compression.MaxDecompressedBound, out var unpacked, out var reason))
+            header.Codec,
+            batch.AsSpan(RecordBatchHeader.Size),
+            Compression.MaxDecompressedBound,
+            out var unpacked,
+            out var reason))
         {
             return $"cannot be unpacked: {reason}";
         }
@@ -166,7 +189,8 @@ public sealed class SnapshotReader
             _timestampMs = header.LastContainedLogTimestamp;
         }
 
-        if (type == ControlRecordType.KRaftVoters && !VotersRecord.TryRead(record.Value.ToArray(), VotersRecord.HighestVersion, out _voters))
+        if (type == ControlRecordType.KRaftVoters
+            && !VotersRecord.TryRead(record.Value.ToArray(), VotersRecord.HighestVersion, out _voters))
         {
             return "holds a malformed voters record";
         }

@@ -1,11 +1,15 @@
 namespace Milena.Metadata.Snapshots;
 
 /// <summary>
-/// Decides when a snapshot is due: the log has grown enough since the last one, or it has grown at all and the interval has passed.
+/// Decides when a snapshot is due: the log has grown enough since the last one, or it has grown at all and the interval
+/// has passed.
 /// </summary>
 /// <param name="maxBytes">The setting <c>metadata.log.max.record.bytes.between.snapshots</c>.</param>
 /// <param name="maxInterval">The setting <c>metadata.log.max.snapshot.interval.ms</c>; zero is never.</param>
-/// <remarks>Pure; times come from the caller. After a failure the next attempt waits, or a full disk would be tried on every commit.</remarks>
+/// <remarks>
+/// Pure; times come from the caller. After a failure the next attempt waits, or a full disk would be tried on every
+/// commit.
+/// </remarks>
 public sealed class SnapshotSchedule(long maxBytes, TimeSpan maxInterval, DateTimeOffset start)
 {
     public static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(1);

@@ -3,7 +3,9 @@ using Milena.Protocol;
 
 namespace Milena.Network;
 
-/// <summary>Reads the records of a fetch from their files into memory, for a client that gets the response as an object.</summary>
+/// <summary>
+/// Reads the records of a fetch from their files into memory, for a client that gets the response as an object.
+/// </summary>
 internal static class FetchedFiles
 {
     /// <summary>Cached bytes are read at once, the rest on a disk thread. The files are always released.</summary>
@@ -46,12 +48,13 @@ internal static class FetchedFiles
     }
 
     /// <summary>The response's file-backed records, each with a callback that replaces them.</summary>
-    private static List<(Records Records, Action<Records> Replace)>? FindFileBackedRecords(IResponseMessage? response) => response switch
-    {
-        FetchResponse fetch => FindInFetch(fetch),
-        ShareFetchResponse shareFetch => FindInShareFetch(shareFetch),
-        _ => null,
-    };
+    private static List<(Records Records, Action<Records> Replace)>? FindFileBackedRecords(
+        IResponseMessage? response) => response switch
+        {
+            FetchResponse fetch => FindInFetch(fetch),
+            ShareFetchResponse shareFetch => FindInShareFetch(shareFetch),
+            _ => null,
+        };
 
     private static List<(Records Records, Action<Records> Replace)> FindInFetch(FetchResponse response)
     {

@@ -5,7 +5,9 @@ using Milena.Wire;
 namespace Milena.Network;
 
 /// <summary>One request of a client in this process, from its start to its response.</summary>
-/// <remarks>Either the caller gets the response, or it is released here because the caller has stopped waiting.</remarks>
+/// <remarks>
+/// Either the caller gets the response, or it is released here because the caller has stopped waiting.
+/// </remarks>
 internal sealed class InProcessCall(RequestContext context, IRequestMessage request)
     : TaskCompletionSource<InProcessResponse>(TaskCreationOptions.RunContinuationsAsynchronously)
 {
@@ -14,13 +16,18 @@ internal sealed class InProcessCall(RequestContext context, IRequestMessage requ
     public IRequestMessage Request { get; } = request;
 
     /// <summary>The batches of a produce request; null for any other request.</summary>
-    public HandedOverBatches? Batches { get; } = request is ProduceRequest produce ? new HandedOverBatches(produce) : null;
+    public HandedOverBatches? Batches { get; } = request is ProduceRequest produce
+        ? new HandedOverBatches(produce)
+        : null;
 
-    /// <summary>Whether the request may wait long for other clients. Such a request does not delay later ones.</summary>
+    /// <summary>
+    /// Whether the request may wait long for other clients. Such a request does not delay later ones.
+    /// </summary>
     public bool IsParked => (ApiKey)Context.ApiKey is ApiKey.Fetch or ApiKey.JoinGroup or ApiKey.SyncGroup;
 
     /// <exception cref="TimeoutException">The response took too long.</exception>
-    public async Task<InProcessResponse> WaitAsync(ResponseTimeouts timeouts, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<InProcessResponse> WaitAsync(
+        ResponseTimeouts timeouts, TimeSpan timeout, CancellationToken cancellation)
     {
         try
         {

@@ -7,8 +7,8 @@ using Milena.Wire;
 namespace Milena.Network;
 
 /// <summary>
-/// A client's connection to a node in the same process. Record batches are handed over without a copy; fetched records are read
-/// into a pooled buffer that the response returns.
+/// A client's connection to a node in the same process. Record batches are handed over without a copy; fetched records
+/// are read into a pooled buffer that the response returns.
 /// </summary>
 internal sealed class InProcessConnection : IBrokerConnection
 {
@@ -66,7 +66,8 @@ internal sealed class InProcessConnection : IBrokerConnection
         return version;
     }
 
-    public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<Answer<T>> AskAsync<T>(
+        ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage
     {
         var response = await SendRequestAsync(key, request, timeout, cancellation).ConfigureAwait(false);
@@ -79,7 +80,9 @@ internal sealed class InProcessConnection : IBrokerConnection
         return new Answer<T>(message, response.Buffer);
     }
 
-    /// <summary>Completes only when the node has handled the request, because the node reads the caller's buffers until then.</summary>
+    /// <summary>
+    /// Completes only when the node has handled the request, because the node reads the caller's buffers until then.
+    /// </summary>
     /// <exception cref="IOException">The node refuses the request, or has stopped.</exception>
     public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
         SendRequestAsync(key, request, Timeout.InfiniteTimeSpan, cancellation);
@@ -94,7 +97,8 @@ internal sealed class InProcessConnection : IBrokerConnection
         }
     }
 
-    private async Task<InProcessResponse> SendRequestAsync(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<InProcessResponse> SendRequestAsync(
+        ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
     {
         var version = VersionOf(key);
         cancellation.ThrowIfCancellationRequested();
@@ -107,7 +111,9 @@ internal sealed class InProcessConnection : IBrokerConnection
         var context = new RequestContext(_client, (short)key, version, correlationId, _clientId);
         var call = new InProcessCall(context, request);
         using var closeRegistration = _client.Closed.UnsafeRegister(
-            static call => ((InProcessCall)call!).TrySetException(new IOException("The node has stopped, or the client was closed.")), call);
+            static call => ((InProcessCall)call!)
+                .TrySetException(new IOException("The node has stopped, or the client was closed.")),
+            call);
         _throttled.StartWhenAllowed((short)key, call);
         try
         {
@@ -159,11 +165,13 @@ internal sealed class InProcessConnection : IBrokerConnection
     }
 
     /// <summary>
-    /// Fails the request and refuses new ones, so that the client reconnects as it would over TCP. Other running requests are not affected.
+    /// Fails the request and refuses new ones, so that the client reconnects as it would over TCP. Other running
+    /// requests are not affected.
     /// </summary>
     private void FailCallAndClose(InProcessCall call, Exception cause)
     {
-        if (cause is not (CloseConnectionException or IOException or OperationCanceledException or ObjectDisposedException))
+        if (cause is not (CloseConnectionException or IOException or OperationCanceledException
+            or ObjectDisposedException))
         {
             NetworkLog.HandlerFailed(_log, cause, call.Context.ApiKey, call.Context.ApiVersion);
         }

@@ -5,13 +5,19 @@ using Milena.Wire;
 
 namespace Milena.Network;
 
-/// <summary>The listener for clients in the node's own process. Their requests reach the dispatcher as objects, without encoding.</summary>
-/// <param name="name">The TCP listener that this one stands in for. Clients find the other brokers by their addresses under this name.</param>
+/// <summary>
+/// The listener for clients in the node's own process. Their requests reach the dispatcher as objects, without
+/// encoding.
+/// </summary>
+/// <param name="name">
+/// The TCP listener that this one stands in for. Clients find the other brokers by their addresses under this name.
+/// </param>
 /// <param name="host">The host that this TCP listener advertises.</param>
 /// <param name="port">The port that it advertises.</param>
 /// <param name="onDiskThread">As in <see cref="KafkaListener.BindAsync"/>.</param>
 public sealed class InProcessListener(
-    string name, string host, int port, IRequestDispatcher dispatcher, Func<Action, Task> onDiskThread, ILogger log) : IDisposable
+    string name, string host, int port, IRequestDispatcher dispatcher, Func<Action, Task> onDiskThread, ILogger log)
+    : IDisposable
 {
     private readonly CancellationTokenSource _closed = new();
     private readonly Lazy<BrokerVersions> _versions = new(() => GetServedVersions(dispatcher));
@@ -41,7 +47,8 @@ public sealed class InProcessListener(
         }
 
         var id = $"{name}-in-process-{Interlocked.Increment(ref _connections)}";
-        return new InProcessConnection(id, name, clientId, client, dispatcher, _versions.Value, onDiskThread, _closed.Token, log);
+        return new InProcessConnection(
+            id, name, clientId, client, dispatcher, _versions.Value, onDiskThread, _closed.Token, log);
     }
 
     private static BrokerVersions GetServedVersions(IRequestDispatcher dispatcher)

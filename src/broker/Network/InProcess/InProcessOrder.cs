@@ -5,10 +5,15 @@ using Milena.Protocol;
 namespace Milena.Network;
 
 /// <summary>
-/// Starts one client's requests in call order. Each waits until the earlier ones are served, unless the dispatcher lets them overlap.
+/// Starts one client's requests in call order. Each waits until the earlier ones are served, unless the dispatcher lets
+/// them overlap.
 /// </summary>
-/// <remarks>Like <see cref="RequestSequencer"/> on a TCP connection, except that parked requests do not delay later ones. Thread-safe.</remarks>
-internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InProcessCall, ValueTask<IResponseMessage?>> started)
+/// <remarks>
+/// Like <see cref="RequestSequencer"/> on a TCP connection, except that parked requests do not delay later ones.
+/// Thread-safe.
+/// </remarks>
+internal sealed class InProcessOrder(
+    IRequestDispatcher dispatcher, Action<InProcessCall, ValueTask<IResponseMessage?>> started)
 {
     private readonly Lock _lock = new();
     private readonly ConcurrentQueue<InProcessCall> _waiting = new();
@@ -21,7 +26,8 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
         _waiting.Enqueue(call);
         if (ServiceThreads.IsCurrent)
         {
-            // On a thread of low priority, a handler would hold the broker's locks for longer, and pass the priority to threads that it starts.
+            // On a thread of low priority, a handler would hold the broker's locks for longer, and pass the priority to
+            // threads that it starts.
             ThreadPool.QueueUserWorkItem(static order => order.LockAndStartReadyCalls(), this, preferLocal: false);
         }
         else

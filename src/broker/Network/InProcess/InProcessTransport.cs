@@ -7,7 +7,8 @@ namespace Milena.Network;
 /// <summary>Reaches the nodes of this process without a socket, and all others over TCP.</summary>
 /// <param name="find">Finds the node of this process that advertises an address; null if there is none.</param>
 /// <param name="security">For the TCP connections; null for plaintext without a login.</param>
-public sealed class InProcessTransport(Func<string, int, InProcessListener?> find, ClientSecurity? security = null) : ITransport
+public sealed class InProcessTransport(Func<string, int, InProcessListener?> find, ClientSecurity? security = null)
+    : ITransport
 {
     private readonly TcpTransport _tcpTransport = new(security);
 
@@ -17,7 +18,9 @@ public sealed class InProcessTransport(Func<string, int, InProcessListener?> fin
     {
     }
 
-    /// <summary>True because of the TCP connections. On an in-process connection, a waiting request does not delay others.</summary>
+    /// <summary>
+    /// True because of the TCP connections. On an in-process connection, a waiting request does not delay others.
+    /// </summary>
     public bool RespondsInOrder => true;
 
     /// <summary>The client's principal and address as the nodes of this process see them.</summary>

@@ -6,7 +6,10 @@ using Milena.Security.Authentication;
 
 namespace Milena.Network;
 
-/// <summary>The SASL login of one connection: handles the login requests, and decides which other requests are allowed meanwhile.</summary>
+/// <summary>
+/// The SASL login of one connection: handles the login requests, and decides which other requests are allowed
+/// meanwhile.
+/// </summary>
 /// <remarks>Login requests never overlap: each starts after the previous one was served.</remarks>
 public sealed class ClientLogin
 {
@@ -46,7 +49,9 @@ public sealed class ClientLogin
 
     internal int MaxRequestBytes => _settings.MaxRequestBytes;
 
-    /// <summary>Whether the client's next frame is a SASL token without a header, as after version 0 of the handshake.</summary>
+    /// <summary>
+    /// Whether the client's next frame is a SASL token without a header, as after version 0 of the handshake.
+    /// </summary>
     internal bool TakesBareTokens => _takesBareTokens;
 
     /// <returns>Null for a request that the client may send now, else why the connection must be closed.</returns>
@@ -74,14 +79,18 @@ public sealed class ClientLogin
     /// <summary>Begins a login by the mechanism that the client names.</summary>
     public SaslHandshakeResponse Begin(RequestContext context, SaslHandshakeRequest request)
     {
-        var response = new SaslHandshakeResponse { Mechanisms = [.. _settings.Mechanisms.Select(mechanism => mechanism.Mechanism.Name)] };
+        var response = new SaslHandshakeResponse
+        {
+            Mechanisms = [.. _settings.Mechanisms.Select(mechanism => mechanism.Mechanism.Name)],
+        };
         if (_isDone && _lifetime is null)
         {
             response.ErrorCode = ErrorCode.IllegalSaslState;
             return response;
         }
 
-        _selectedMechanism = _settings.Mechanisms.FirstOrDefault(mechanism => mechanism.Mechanism.Name == request.Mechanism);
+        _selectedMechanism = _settings.Mechanisms.FirstOrDefault(
+            mechanism => mechanism.Mechanism.Name == request.Mechanism);
         _exchange = _selectedMechanism?.Mechanism.Begin(new ClientOrigin(_client.ListenerName, _client.RemoteAddress));
         if (_exchange is null)
         {
@@ -99,16 +108,23 @@ public sealed class ClientLogin
     {
         if (_exchange is null)
         {
-            return new SaslAuthenticateResponse { ErrorCode = ErrorCode.IllegalSaslState, ErrorMessage = "SaslHandshake has to come first." };
+            return new SaslAuthenticateResponse
+            {
+                ErrorCode = ErrorCode.IllegalSaslState,
+                ErrorMessage = "SaslHandshake has to come first.",
+            };
         }
 
         switch (await _exchange.NextAsync(message, _client.Closed))
         {
             case ExchangeStep.Challenge challenge:
                 return new SaslAuthenticateResponse { AuthBytes = challenge.Bytes };
-            case ExchangeStep.Accepted accepted when _isDone && !Principal.ByName.Equals(accepted.Principal, _client.Principal):
+            case ExchangeStep.Accepted accepted when _isDone
+                && !Principal.ByName.Equals(accepted.Principal, _client.Principal):
                 return await RejectLoginAsync(
-                    context, $"it was {_client.Principal} and reauthenticated as {accepted.Principal}", "A connection cannot change its user.");
+                    context,
+                    $"it was {_client.Principal} and reauthenticated as {accepted.Principal}",
+                    "A connection cannot change its user.");
             case ExchangeStep.Accepted accepted when accepted.ValidUntil <= _time.GetUtcNow():
                 return await RejectLoginAsync(context, "its token has expired", "The token has expired.");
             case ExchangeStep.Accepted accepted:
@@ -142,17 +158,25 @@ public sealed class ClientLogin
         return _lifetime is { } lifetime ? Math.Max(1, (long)lifetime.TotalMilliseconds) : 0;
     }
 
-    /// <summary>Refuses the login after a delay, which slows down password guessing. The response reveals nothing about users.</summary>
-    private async ValueTask<SaslAuthenticateResponse> RejectLoginAsync(RequestContext context, string reason, string response)
+    /// <summary>
+    /// Refuses the login after a delay, which slows down password guessing. The response reveals nothing about users.
+    /// </summary>
+    private async ValueTask<SaslAuthenticateResponse> RejectLoginAsync(
+        RequestContext context, string reason, string response)
     {
         _exchange = null;
-        _audit?.Add(new AuditEvent.FailedLogin(_audit.Now, AuditTrail.KafkaLogin, _client.RemoteAddress, _selectedMechanism!.Mechanism.Name, reason));
-        await Task.Delay(_settings.FailureDelay, _time, _client.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _audit?.Add(
+            new AuditEvent.FailedLogin(
+                _audit.Now, AuditTrail.KafkaLogin, _client.RemoteAddress, _selectedMechanism!.Mechanism.Name, reason));
+        await Task.Delay(_settings.FailureDelay, _time, _client.Closed)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         context.CloseReason = $"its authentication by {_selectedMechanism!.Mechanism.Name} failed: {reason}";
         return new SaslAuthenticateResponse { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = response };
     }
 
-    /// <summary>Shortens text from a client and replaces control characters, so that it is safe in a log line.</summary>
+    /// <summary>
+    /// Shortens text from a client and replaces control characters, so that it is safe in a log line.
+    /// </summary>
     private static string SanitizeForLog(string name)
     {
         var printable = name.Take(MaxLoggedChars).Select(letter => char.IsControl(letter) ? '?' : letter);

@@ -6,12 +6,16 @@ namespace Milena.Network;
 /// <param name="Mechanisms">What clients may choose from (<c>sasl.enabled.mechanisms</c>).</param>
 public sealed record LoginSettings(IReadOnlyList<OfferedMechanism> Mechanisms)
 {
-    /// <summary>The delay before a failed login gets its response (<c>connection.failed.authentication.delay.ms</c>).</summary>
+    /// <summary>
+    /// The delay before a failed login gets its response (<c>connection.failed.authentication.delay.ms</c>).
+    /// </summary>
     public TimeSpan FailureDelay { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The largest request before the login, in bytes (<c>sasl.server.max.receive.size</c>).</summary>
     public int MaxRequestBytes { get; init; } = 512 * 1024;
 }
 
-/// <param name="MaxSession">After so long a client has to log in again (<c>connections.max.reauth.ms</c>); zero for never.</param>
+/// <param name="MaxSession">
+/// After so long a client has to log in again (<c>connections.max.reauth.ms</c>); zero for never.
+/// </param>
 public sealed record OfferedMechanism(IMechanism Mechanism, TimeSpan MaxSession);

@@ -5,7 +5,8 @@ using System.Text;
 namespace Milena.Network;
 
 /// <summary>
-/// Formats a certificate's subject as Java does (RFC 2253), because the rules and permissions of existing clusters use this form:
+/// Formats a certificate's subject as Java does (RFC 2253), because the rules and permissions of existing clusters use
+/// this form:
 /// <c>CN=alice,O=Acme\, Inc.,C=SE</c>.
 /// </summary>
 internal static class DistinguishedName

@@ -2,7 +2,9 @@ using Milena.Platform;
 
 namespace Milena.Network;
 
-/// <summary>The stream under TLS: the client's socket, buffered so that one system call carries several TLS records of 16 KiB.</summary>
+/// <summary>
+/// The stream under TLS: the client's socket, buffered so that one system call carries several TLS records of 16 KiB.
+/// </summary>
 internal sealed class EncryptedStream(ClientSocket socket) : Stream
 {
     /// <summary>The most bytes of one receive or send call.</summary>
@@ -86,7 +88,8 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         return copiedBytes;
     }
 
-    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    public override async ValueTask WriteAsync(
+        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (!_isBufferingWrites)
         {

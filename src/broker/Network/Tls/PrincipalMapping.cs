@@ -3,15 +3,18 @@ using System.Text.RegularExpressions;
 namespace Milena.Network;
 
 /// <summary>
-/// Maps certificate subjects to user names by the rules in <c>ssl.principal.mapping.rules</c> (KIP-371). The first matching rule wins.
+/// Maps certificate subjects to user names by the rules in <c>ssl.principal.mapping.rules</c> (KIP-371). The first
+/// matching rule wins.
 /// </summary>
 /// <remarks>
-/// A rule is <c>DEFAULT</c>, for the subject itself, or <c>RULE:PATTERN/REPLACEMENT/</c> with an optional <c>L</c> or <c>U</c>
-/// for lower or upper case.
+/// A rule is <c>DEFAULT</c>, for the subject itself, or <c>RULE:PATTERN/REPLACEMENT/</c> with an optional <c>L</c> or
+/// <c>U</c> for lower or upper case.
 /// </remarks>
 public sealed partial class PrincipalMapping
 {
-    /// <summary>The timeout of a match. The subject comes from the client, and a pattern can be very slow on some inputs.</summary>
+    /// <summary>
+    /// The timeout of a match. The subject comes from the client, and a pattern can be very slow on some inputs.
+    /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The rule <c>DEFAULT</c> has no pattern.</summary>
@@ -34,7 +37,8 @@ public sealed partial class PrincipalMapping
             var pattern = rule.Groups["pattern"];
             if (pattern.Success)
             {
-                _rules.Add((CompilePattern(pattern.Value), rule.Groups["replacement"].Value, rule.Groups["letters"].Value));
+                _rules.Add(
+                    (CompilePattern(pattern.Value), rule.Groups["replacement"].Value, rule.Groups["letters"].Value));
             }
             else
             {
@@ -93,7 +97,8 @@ public sealed partial class PrincipalMapping
         }
         catch (ArgumentException e)
         {
-            throw new FormatException($"The pattern '{pattern}' in ssl.principal.mapping.rules is not valid: {e.Message}", e);
+            throw new FormatException(
+                $"The pattern '{pattern}' in ssl.principal.mapping.rules is not valid: {e.Message}", e);
         }
     }
 

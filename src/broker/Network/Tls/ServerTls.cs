@@ -13,7 +13,9 @@ public enum ClientCertificates
     Required,
 }
 
-/// <summary>The TLS configuration of one listener. It can change at run time; open connections are not affected.</summary>
+/// <summary>
+/// The TLS configuration of one listener. It can change at run time; open connections are not affected.
+/// </summary>
 public sealed class ServerTls
 {
     private readonly TimeProvider _time;
@@ -22,14 +24,20 @@ public sealed class ServerTls
 
     /// <param name="tell">Receives a log message when certificate files change.</param>
     /// <exception cref="FormatException">The certificates cannot be used. The message says why.</exception>
-    public ServerTls(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping, TimeProvider time, Action<string> tell)
+    public ServerTls(
+        TlsOptions options,
+        ClientCertificates clientCertificates,
+        PrincipalMapping mapping,
+        TimeProvider time,
+        Action<string> tell)
     {
         _time = time;
         _report = tell;
         _state = LoadState(options, clientCertificates, mapping);
     }
 
-    private sealed record State(CertificateStores Stores, ClientCertificates ClientCertificates, PrincipalMapping Mapping);
+    private sealed record State(
+        CertificateStores Stores, ClientCertificates ClientCertificates, PrincipalMapping Mapping);
 
     public TlsOptions Options => _state.Stores.Options;
 
@@ -39,12 +47,15 @@ public sealed class ServerTls
     public LoadedCertificates Certificates => _state.Stores.Current;
 
     /// <summary>Replaces the settings for new connections.</summary>
-    /// <exception cref="FormatException">The settings cannot be used, and the previous ones stay. The message says why.</exception>
+    /// <exception cref="FormatException">
+    /// The settings cannot be used, and the previous ones stay. The message says why.
+    /// </exception>
     public void Change(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping) =>
         _state = LoadState(options, clientCertificates, mapping);
 
     /// <summary>Changes only whether new connections are asked for a certificate.</summary>
-    public void Change(ClientCertificates clientCertificates) => _state = _state with { ClientCertificates = clientCertificates };
+    public void Change(ClientCertificates clientCertificates) =>
+        _state = _state with { ClientCertificates = clientCertificates };
 
     /// <summary>The user for a client's certificate; null if no mapping rule matches its subject.</summary>
     public Principal? PrincipalOf(X509Certificate2 certificate)
@@ -59,10 +70,12 @@ public sealed class ServerTls
 
     /// <summary>The TLS options for one connection.</summary>
     /// <param name="judged">
-    /// Receives the client's certificate, null if there is none, and the reason for refusing it, null if it is accepted. The
-    /// reason is the end of a sentence about the client.
+    /// Receives the client's certificate, null if there is none, and the reason for refusing it, null if it is
+    /// accepted. The reason is the end of a sentence about the client.
     /// </param>
-    /// <param name="takesOwn">Whether to also accept the node's own certificate, which the node presents when it connects to itself.</param>
+    /// <param name="takesOwn">
+    /// Whether to also accept the node's own certificate, which the node presents when it connects to itself.
+    /// </param>
     public SslServerAuthenticationOptions OptionsFor(Action<X509Certificate2?, string?> judged, bool takesOwn = false)
     {
         var state = _state;

@@ -31,12 +31,16 @@ internal sealed class TlsSocket : IClientSocket
     /// <summary>False, because file contents must pass through this process to be encrypted.</summary>
     public bool CanSendFiles => false;
 
-    /// <summary>Performs the TLS handshake, and validates the client's certificate if the listener asks for one.</summary>
+    /// <summary>
+    /// Performs the TLS handshake, and validates the client's certificate if the listener asks for one.
+    /// </summary>
     /// <returns>The certificate; null where the client has shown none.</returns>
     /// <exception cref="InvalidCredentialException">
     /// The client's certificate is refused or missing. The message says why, as the end of a sentence about the client.
     /// </exception>
-    /// <exception cref="AuthenticationException">The handshake failed for another reason. The message has the same form.</exception>
+    /// <exception cref="AuthenticationException">
+    /// The handshake failed for another reason. The message has the same form.
+    /// </exception>
     /// <exception cref="IOException">The client has gone.</exception>
     public async Task<X509Certificate2?> OpenAsync(ServerTls settings, CancellationToken cancellation)
     {
@@ -90,7 +94,8 @@ internal sealed class TlsSocket : IClientSocket
         await _encrypted.SendBufferedWritesAsync(more);
     }
 
-    public (SendFileResult Sending, int Taken) SendFile(SafeFileHandle file, long position, int length) => (SendFileResult.Refused, 0);
+    public (SendFileResult Sending, int Taken) SendFile(SafeFileHandle file, long position, int length) =>
+        (SendFileResult.Refused, 0);
 
     public void Shutdown() => _socket.Shutdown();
 
@@ -101,5 +106,6 @@ internal sealed class TlsSocket : IClientSocket
         _socket.Dispose();
     }
 
-    private static string GetInnermostMessage(Exception e) => e.InnerException is { } inner ? GetInnermostMessage(inner) : e.Message;
+    private static string GetInnermostMessage(Exception e) =>
+        e.InnerException is { } inner ? GetInnermostMessage(inner) : e.Message;
 }

@@ -6,10 +6,14 @@ using Milena.Protocol;
 namespace Milena.Replication;
 
 /// <summary>A replica's directory assignment that the controller has not confirmed yet.</summary>
-/// <param name="Confirmation">Completes with the controller's response; cancelled if another assignment replaces this one.</param>
+/// <param name="Confirmation">
+/// Completes with the controller's response; cancelled if another assignment replaces this one.
+/// </param>
 internal sealed record PendingAssignment(Guid Directory, TaskCompletionSource<ErrorCode> Confirmation);
 
-/// <summary>Reports to the controller which log directory holds each replica of this broker (AssignReplicasToDirs, KIP-858).</summary>
+/// <summary>
+/// Reports to the controller which log directory holds each replica of this broker (AssignReplicasToDirs, KIP-858).
+/// </summary>
 internal sealed class DirectoryAssignments(
     int brokerId, Func<long?> brokerEpoch, IPartitionController controller, TimeProvider time, ILogger logger)
     : ControllerBatches<PendingAssignment>(brokerEpoch, MaxBatch, MaxBackoff, time)
@@ -19,7 +23,10 @@ internal sealed class DirectoryAssignments(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
 
     /// <summary>Reports a replica's directory, replacing any pending report for the replica.</summary>
-    /// <returns>The controller's response, once this broker has applied the decision; cancelled if the report is replaced or withdrawn.</returns>
+    /// <returns>
+    /// The controller's response, once this broker has applied the decision; cancelled if the report is replaced or
+    /// withdrawn.
+    /// </returns>
     public Task<ErrorCode> SubmitAsync(ReplicaId id, Guid directory)
     {
         if (FindPending(id) is { } pending && pending.Directory == directory)
@@ -27,15 +34,16 @@ internal sealed class DirectoryAssignments(
             return pending.Confirmation.Task;
         }
 
-        var assignment = new PendingAssignment(directory, new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously));
+        var assignment = new PendingAssignment(
+            directory, new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously));
         var replaced = EnqueueItem(id, assignment);
         replaced?.Confirmation.TrySetCanceled();
         return assignment.Confirmation.Task;
     }
 
     /// <summary>
-    /// Ends the pending report, because the metadata shows the replica in this directory. A report of the same directory succeeds;
-    /// any other is cancelled.
+    /// Ends the pending report, because the metadata shows the replica in this directory. A report of the same
+    /// directory succeeds; any other is cancelled.
     /// </summary>
     public void Settle(ReplicaId id, Guid directory)
     {
@@ -62,8 +70,8 @@ internal sealed class DirectoryAssignments(
     }
 
     /// <summary>
-    /// Withdraws a pending <see cref="DirectoryIds.NoSpace"/> report when a new leader epoch begins. If it were sent again, the controller would
-    /// mistake a leader that has handed over for a follower without disk space.
+    /// Withdraws a pending <see cref="DirectoryIds.NoSpace"/> report when a new leader epoch begins. If it were sent
+    /// again, the controller would mistake a leader that has handed over for a follower without disk space.
     /// </summary>
     public void WithdrawStepDown(ReplicaId id)
     {
@@ -76,7 +84,8 @@ internal sealed class DirectoryAssignments(
     /// <summary>Cancels the pending report of a replica, for example because the replica is removed.</summary>
     public void Withdraw(ReplicaId id) => RemovePending(id)?.Confirmation.TrySetCanceled();
 
-    protected override void Pending(int count, string reason) => ReplicationEvents.AssignmentsFailed(logger, count, reason);
+    protected override void Pending(int count, string reason) =>
+        ReplicationEvents.AssignmentsFailed(logger, count, reason);
 
     protected override async Task<bool> RequestAsync(
         IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long brokerEpoch, TimeSpan timeout)
@@ -85,10 +94,16 @@ internal sealed class DirectoryAssignments(
         return CompleteAssignments(batch, response);
     }
 
-    private AssignReplicasToDirsRequest CreateRequest(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long epoch)
+    private AssignReplicasToDirsRequest CreateRequest(
+        IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long epoch)
     {
         var byDirectory = batch.GroupBy(pair => pair.Value.Directory, pair => pair.Key);
-        return new() { BrokerId = brokerId, BrokerEpoch = epoch, Directories = [.. byDirectory.Select(ToDirectoryData)] };
+        return new()
+        {
+            BrokerId = brokerId,
+            BrokerEpoch = epoch,
+            Directories = [.. byDirectory.Select(ToDirectoryData)],
+        };
     }
 
     private static AssignReplicasToDirsRequest.DirectoryData ToDirectoryData(IGrouping<Guid, ReplicaId> directory)
@@ -99,11 +114,13 @@ internal sealed class DirectoryAssignments(
 
     private static AssignReplicasToDirsRequest.TopicData ToTopicData(IGrouping<Guid, ReplicaId> topic)
     {
-        var partitions = topic.Select(id => new AssignReplicasToDirsRequest.PartitionData { PartitionIndex = id.Partition });
+        var partitions = topic.Select(
+            id => new AssignReplicasToDirsRequest.PartitionData { PartitionIndex = id.Partition });
         return new() { TopicId = topic.Key, Partitions = [.. partitions] };
     }
 
-    private bool CompleteAssignments(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, AssignReplicasToDirsResponse response)
+    private bool CompleteAssignments(
+        IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, AssignReplicasToDirsResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {

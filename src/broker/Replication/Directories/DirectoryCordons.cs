@@ -7,8 +7,8 @@ namespace Milena.Replication;
 
 /// <summary>Which log directories of this broker take no new replica (<c>cordoned.log.dirs</c>, KIP-1066).</summary>
 /// <remarks>
-/// Read from the metadata on each call, so that it is never out of date. If a broker has no other directory, it still creates
-/// replicas in a cordoned one.
+/// Read from the metadata on each call, so that it is never out of date. If a broker has no other directory, it still
+/// creates replicas in a cordoned one.
 /// </remarks>
 public sealed class DirectoryCordons(LogDirectories directories, ConfigResolver configs)
 {
@@ -23,6 +23,10 @@ public sealed class DirectoryCordons(LogDirectories directories, ConfigResolver 
     public IReadOnlyList<Guid> IdsIn(MetadataImage image)
     {
         var cordoned = PathsIn(image);
-        return [.. directories.All.Where(directory => cordoned.Contains(directory.FullPath)).Select(directory => directory.Identity.DirectoryId)];
+        return
+        [
+            .. directories.All.Where(directory => cordoned.Contains(directory.FullPath))
+                .Select(directory => directory.Identity.DirectoryId),
+        ];
     }
 }

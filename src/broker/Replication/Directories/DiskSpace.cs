@@ -7,7 +7,8 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// A log directory whose disk has less free space than <see cref="DiskReserve.Setting"/> reserves. Its leaders take no records from clients.
+/// A log directory whose disk has less free space than <see cref="DiskReserve.Setting"/> reserves. Its leaders take no
+/// records from clients.
 /// </summary>
 /// <param name="EnoughBytes">The free space at which records are taken again.</param>
 /// <param name="StopsFollowers">Half of the reserve is used too, so followers stop copying.</param>
@@ -21,17 +22,20 @@ public sealed record DiskShortage(string Directory, long FreeBytes, long EnoughB
 
 /// <summary>Tracks which log directories are short of disk space.</summary>
 /// <remarks>
-/// Leaders stop when less than the reserve is free, and followers at half of it. So if the disks of a cluster fill evenly, all leaders stop before a
-/// replica has to leave the ISR. The rest is for the broker's own writes: offsets, transactions, metadata, and the copies that compaction makes.
-/// Disks are measured on a timer, and whenever a fraction of the remaining space has been written. So most appends need no system call, and no
-/// producer can pass a limit unnoticed.
+/// Leaders stop when less than the reserve is free, and followers at half of it. So if the disks of a cluster fill
+/// evenly, all leaders stop before a replica has to leave the ISR. The rest is for the broker's own writes: offsets,
+/// transactions, metadata, and the copies that compaction makes. Disks are measured on a timer, and whenever a fraction
+/// of the remaining space has been written. So most appends need no system call, and no producer can pass a limit
+/// unnoticed.
 /// </remarks>
 /// <param name="mayCopyAgain">Called with the path of a directory in which followers may continue copying.</param>
 /// <param name="setting">Returns the current value of <see cref="DiskReserve.Setting"/>.</param>
-public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Action<string> mayCopyAgain, ILogger logger)
+public sealed class DiskSpace(
+    LogDirectories directories, Func<long> setting, Action<string> mayCopyAgain, ILogger logger)
 {
     /// <summary>
-    /// Measure again after a quarter of the remaining space is written, because indexes, other nodes and other programs also use the disk.
+    /// Measure again after a quarter of the remaining space is written, because indexes, other nodes and other programs
+    /// also use the disk.
     /// </summary>
     private const int ChecksPerFreeSpace = 4;
 
@@ -47,7 +51,9 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
     public IReadOnlyList<DiskShortage> Shortages => _shortages.Values;
 
     /// <summary>Counts bytes that are about to be written to a log.</summary>
-    /// <returns>The shortage that the log's directory has, or would have with these bytes; null if there is enough space.</returns>
+    /// <returns>
+    /// The shortage that the log's directory has, or would have with these bytes; null if there is enough space.
+    /// </returns>
     public DiskShortage? ShortageFor(Log log, int bytes)
     {
         if (Interlocked.Add(ref _bytesUntilCheck, -bytes) < 0)
@@ -80,7 +86,8 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
                     Measured?.Invoke(directory.FullPath, usable, reserve);
                     var bytesToWrite = directory.FullPath == writtenPath ? pendingBytes : 0;
                     var free = Math.Max(0, usable - bytesToWrite);
-                    var shortage = EvaluateShortage(directory.FullPath, reserve, free, previousShortages.GetValueOrDefault(directory.FullPath));
+                    var shortage = EvaluateShortage(
+                        directory.FullPath, reserve, free, previousShortages.GetValueOrDefault(directory.FullPath));
                     if (shortage is not null)
                     {
                         shortages.Add(shortage.Directory, shortage);
@@ -115,7 +122,9 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
         }
     }
 
-    /// <summary>A shortage ends only when an additional quarter of the reserve is free, so that it does not begin again at once.</summary>
+    /// <summary>
+    /// A shortage ends only when an additional quarter of the reserve is free, so that it does not begin again at once.
+    /// </summary>
     private DiskShortage? EvaluateShortage(string path, long reserve, long free, DiskShortage? previous)
     {
         var hysteresis = reserve / 4;
@@ -140,7 +149,8 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
         var shortage = new DiskShortage(path, free, enoughBytes, StopsFollowers: free < followerLimit);
         if (previous is null)
         {
-            ReplicationEvents.DiskIsShort(logger, path, free >> 20, reserve >> 20, DiskReserve.Setting, enoughBytes >> 20);
+            ReplicationEvents.DiskIsShort(
+                logger, path, free >> 20, reserve >> 20, DiskReserve.Setting, enoughBytes >> 20);
         }
 
         return shortage;

@@ -5,7 +5,9 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>This node's log directories: which one holds a replica's log or gets a new log, and which have failed.</summary>
+/// <summary>
+/// This node's log directories: which one holds a replica's log or gets a new log, and which have failed.
+/// </summary>
 /// <remarks>Safe for several threads.</remarks>
 public sealed class LogDirectories : IDiskErrorSink, IDisposable
 {
@@ -17,18 +19,26 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     private readonly DiskThreads _backgroundThreads = new("milena.aside", max: 4);
     private ImmutableArray<LogDirectory> _all = [];
 
-    /// <summary>By the hash of a partition's name. Only one thread at a time may open or delete a log of that name.</summary>
+    /// <summary>
+    /// By the hash of a partition's name. Only one thread at a time may open or delete a log of that name.
+    /// </summary>
     private readonly Lock[] _partitionLocks = [.. Enumerable.Range(0, 256).Select(_ => new Lock())];
 
     /// <summary>
-    /// Raised once for each directory that fails, with its path. Runs on the thread that met the error, so handlers must not block.
+    /// Raised once for each directory that fails, with its path. Runs on the thread that met the error, so handlers
+    /// must not block.
     /// </summary>
     public event Action<string, Exception>? Failed;
 
-    /// <summary>Raised when a log needs a repair. Runs on the thread that found it, so handlers must not block.</summary>
+    /// <summary>
+    /// Raised when a log needs a repair. Runs on the thread that found it, so handlers must not block.
+    /// </summary>
     public event Action<Log>? Damaged;
 
-    /// <summary>Raised when a partition's log must be reopened. Runs on the thread that met the shortage, so handlers must not block.</summary>
+    /// <summary>
+    /// Raised when a partition's log must be reopened. Runs on the thread that met the shortage, so handlers must not
+    /// block.
+    /// </summary>
     public event Action<TopicPartition>? Interrupted;
 
     /// <summary>The directories that could be opened at the start, including those that have failed since.</summary>
@@ -41,10 +51,14 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public IEnumerable<string> Paths => _all.Select(directory => directory.FullPath).Union(_failuresByPath.Keys);
 
     public IReadOnlyList<Guid> OnlineIds =>
-        [.. _all.Where(directory => !IsOffline(directory.FullPath)).Select(directory => directory.Identity.DirectoryId)];
+        [
+            .. _all.Where(directory => !IsOffline(directory.FullPath))
+                .Select(directory => directory.Identity.DirectoryId),
+        ];
 
     /// <summary>
-    /// The directories that failed after they were opened. Those that failed at the start are left out, because their ids are unknown.
+    /// The directories that failed after they were opened. Those that failed at the start are left out, because their
+    /// ids are unknown.
     /// </summary>
     public IReadOnlyList<LogDirectory> Offline => [.. _all.Where(directory => IsOffline(directory.FullPath))];
 
@@ -66,40 +80,52 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
 
     public void LogInterrupted(TopicPartition partition) => Interrupted?.Invoke(partition);
 
-    /// <summary>The directory with exactly this configured path, even if it has failed; null if there is none.</summary>
+    /// <summary>
+    /// The directory with exactly this configured path, even if it has failed; null if there is none.
+    /// </summary>
     public LogDirectory? Find(string path) => _all.FirstOrDefault(directory => directory.FullPath == path);
 
     /// <summary>The directory into which the partition is moving; null if it is not moving.</summary>
-    public LogDirectory? Receiving(TopicPartition partition) => _all.FirstOrDefault(directory => directory.Futures.ContainsKey(partition));
+    public LogDirectory? Receiving(TopicPartition partition) =>
+        _all.FirstOrDefault(directory => directory.Futures.ContainsKey(partition));
 
     /// <summary>Sets the directory in which the partition is created when it is assigned to this broker.</summary>
-    public void Prefer(TopicPartition partition, LogDirectory directory) => _preferredDirectories[partition] = directory.Identity.DirectoryId;
+    public void Prefer(TopicPartition partition, LogDirectory directory) =>
+        _preferredDirectories[partition] = directory.Identity.DirectoryId;
 
-    /// <summary>The log of a topic's partition; null if there is none, or if the log with that name belongs to another topic id.</summary>
+    /// <summary>
+    /// The log of a topic's partition; null if there is none, or if the log with that name belongs to another topic id.
+    /// </summary>
     public Log? Find(TopicPartition partition, Guid topicId)
     {
         var log = Holding(partition)?.Logs.GetValueOrDefault(partition);
         return log?.TopicId == topicId ? log : null;
     }
 
-    /// <summary>The directory that has a log with this name, regardless of its topic id; null if there is none.</summary>
-    public LogDirectory? Holding(TopicPartition partition) => _all.FirstOrDefault(directory => directory.Logs.ContainsKey(partition));
+    /// <summary>
+    /// The directory that has a log with this name, regardless of its topic id; null if there is none.
+    /// </summary>
+    public LogDirectory? Holding(TopicPartition partition) =>
+        _all.FirstOrDefault(directory => directory.Logs.ContainsKey(partition));
 
     /// <summary>The directory that holds a log.</summary>
     public LogDirectory Of(Log log) => _all.First(directory => directory.FullPath == Path.GetDirectoryName(log.Folder));
 
     /// <summary>
-    /// Returns the log of a topic's partition, and creates it if no directory has it. A new log goes to the wanted directory; if that is unknown or
-    /// offline, to the directory with the fewest logs.
+    /// Returns the log of a topic's partition, and creates it if no directory has it. A new log goes to the wanted
+    /// directory; if that is unknown or offline, to the directory with the fewest logs.
     /// </summary>
     /// <remarks>
-    /// A log that belongs to another topic with the same name is set aside. No replica writes it: a running node deletes a topic's log before another
-    /// topic gets the name, so this log was there before the node knew its topics.
+    /// A log that belongs to another topic with the same name is set aside. No replica writes it: a running node
+    /// deletes a topic's log before another topic gets the name, so this log was there before the node knew its topics.
     /// </remarks>
     /// <param name="wanted">The id of a directory, which may be unknown here.</param>
-    /// <param name="cordoned">The paths of directories that get no new log while another directory works, even if they are wanted.</param>
+    /// <param name="cordoned">
+    /// The paths of directories that get no new log while another directory works, even if they are wanted.
+    /// </param>
     /// <exception cref="LogIOException">The disk failed, or no working directory is left.</exception>
-    public Log Open(TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
+    public Log Open(
+        TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
     {
         if (Find(partition, topicId) is { } openLog)
         {
@@ -145,7 +171,9 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
     }
 
-    /// <summary>Closes the log of a topic's partition and deletes its folder, if there is one. Blocks on the disk.</summary>
+    /// <summary>
+    /// Closes the log of a topic's partition and deletes its folder, if there is one. Blocks on the disk.
+    /// </summary>
     public void Delete(TopicPartition partition, Guid topicId)
     {
         if (Find(partition, topicId) is not { } log)
@@ -170,15 +198,19 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public Task RunAsync(Action action) => _threads.RunAsync(action);
 
     /// <summary>
-    /// Like <see cref="RunAsync"/>, for less urgent work such as deleting or evicting large files. It has separate threads, so that
-    /// it delays nothing else.
+    /// Like <see cref="RunAsync"/>, for less urgent work such as deleting or evicting large files. It has separate
+    /// threads, so that it delays nothing else.
     /// </summary>
     public Task RunInBackgroundAsync(Action action) => _backgroundThreads.RunAsync(action);
 
-    /// <summary>Like <see cref="RunAsync"/>, for creating logs. It has many threads, so that new topics share a sync.</summary>
+    /// <summary>
+    /// Like <see cref="RunAsync"/>, for creating logs. It has many threads, so that new topics share a sync.
+    /// </summary>
     public Task RunCreationAsync(Action action) => _creatingThreads.RunAsync(action);
 
-    /// <summary>Finishes the queued disk work and takes no more: a directory that is closed may belong to the next process.</summary>
+    /// <summary>
+    /// Finishes the queued disk work and takes no more: a directory that is closed may belong to the next process.
+    /// </summary>
     internal void StopThreads()
     {
         _creatingThreads.Stop();
@@ -187,12 +219,16 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     }
 
     /// <summary>
-    /// Resolves partitions that are in more than one directory. That happens after a crash at the end of a move, or when a failed directory returns
-    /// with a partition that had moved out while the directory could not be written. The log with the latest leader epoch stays; if the epochs are
-    /// equal, the longer log.
+    /// Resolves partitions that are in more than one directory. That happens after a crash at the end of a move, or
+    /// when a failed directory returns with a partition that had moved out while the directory could not be written.
+    /// The log with the latest leader epoch stays; if the epochs are equal, the longer log.
     /// </summary>
-    /// <param name="assigned">The partition's directory according to the metadata, which decides if both logs are equally long.</param>
-    /// <param name="setAside">Called for each folder that is set aside because it has records that the remaining log lacks.</param>
+    /// <param name="assigned">
+    /// The partition's directory according to the metadata, which decides if both logs are equally long.
+    /// </param>
+    /// <param name="setAside">
+    /// Called for each folder that is set aside because it has records that the remaining log lacks.
+    /// </param>
     /// <exception cref="LogIOException">A disk failed.</exception>
     public void SettleDuplicates(Func<TopicPartition, Guid> assigned, Action<TopicPartition, string> setAside)
     {
@@ -218,9 +254,11 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     }
 
     /// <summary>
-    /// If creating the log takes the chosen directory offline, the next directory is tried: the partition has no records there yet.
+    /// If creating the log takes the chosen directory offline, the next directory is tried: the partition has no
+    /// records there yet.
     /// </summary>
-    private Log CreateLog(TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
+    private Log CreateLog(
+        TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
     {
         while (true)
         {
@@ -251,7 +289,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
     }
 
-    private Lock GetPartitionLock(TopicPartition partition) => _partitionLocks[(uint)partition.GetHashCode() % _partitionLocks.Length];
+    private Lock GetPartitionLock(TopicPartition partition) =>
+        _partitionLocks[(uint)partition.GetHashCode() % _partitionLocks.Length];
 
     private LogDirectory ChooseDirectory(Guid wanted, IReadOnlySet<string> cordoned)
     {
@@ -264,7 +303,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         return best ?? throw new LogIOException("No log directory is left.", _failuresByPath.Values.First());
     }
 
-    private void RemoveDuplicateLog(TopicPartition partition, LogDirectory directory, Log keptLog, Action<TopicPartition, string> setAside)
+    private void RemoveDuplicateLog(
+        TopicPartition partition, LogDirectory directory, Log keptLog, Action<TopicPartition, string> setAside)
     {
         var duplicate = directory.Logs[partition];
         if (!LogCopy.IsPartOf(duplicate, keptLog))
@@ -273,9 +313,11 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             return;
         }
 
-        // Take over the log start offset and high watermark, because the directory of the remaining log may not have checkpointed them.
+        // Take over the log start offset and high watermark, because the directory of the remaining log may not have
+        // checkpointed them.
         keptLog.AdvanceLogStartOffset(Math.Min(duplicate.LogStartOffset, keptLog.LogEndOffset));
-        keptLog.OnHighWatermark(Math.Max(keptLog.HighWatermark, Math.Min(duplicate.HighWatermark, keptLog.LogEndOffset)));
+        keptLog.OnHighWatermark(
+            Math.Max(keptLog.HighWatermark, Math.Min(duplicate.HighWatermark, keptLog.LogEndOffset)));
         // Checkpoint the start before deleting the other log. Otherwise a crash could bring deleted records back.
         Of(keptLog).PersistLogStart(keptLog);
         directory.DeleteLog(partition);

@@ -7,25 +7,29 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// The replicas whose records should be on this broker but are missing: their log directory has failed, or it was emptied and no other
-/// replica has all its records.
+/// The replicas whose records should be on this broker but are missing: their log directory has failed, or it was
+/// emptied and no other replica has all its records.
 /// </summary>
 /// <remarks>
-/// Such a replica does not start empty on its own, because an empty leader would be taken for the whole partition. It starts when the directory is
-/// back at the next start, or when an operator accepts the loss with an unclean election. The controller then assigns the new leader to a working
-/// directory, and the other replicas copy from it.
+/// Such a replica does not start empty on its own, because an empty leader would be taken for the whole partition. It
+/// starts when the directory is back at the next start, or when an operator accepts the loss with an unclean election.
+/// The controller then assigns the new leader to a working directory, and the other replicas copy from it.
 /// </remarks>
-internal sealed partial class LostReplicas(int brokerId, LogDirectories directories, MetadataStore metadata, ILogger logger)
+internal sealed partial class LostReplicas(
+    int brokerId, LogDirectories directories, MetadataStore metadata, ILogger logger)
 {
     private const int MaxPartitionsInMessage = 10;
 
     private readonly HashSet<ReplicaId> _lost = [];
 
     /// <summary>
-    /// Checked against the current metadata: once an operator has made another replica leader, this replica starts empty and copies from it.
+    /// Checked against the current metadata: once an operator has made another replica leader, this replica starts
+    /// empty and copies from it.
     /// </summary>
     public bool Contains(ReplicaId id) =>
-        _lost.Contains(id) && metadata.Current.FindTopic(id.TopicId)?.Find(id.Partition) is { } registration && IsLost(registration);
+        _lost.Contains(id)
+        && metadata.Current.FindTopic(id.TopicId)?.Find(id.Partition) is { } registration
+        && IsLost(registration);
 
     /// <summary>Finds and logs the lost replicas. Call it after the logs are loaded.</summary>
     public IReadOnlyCollection<ReplicaId> Find()
@@ -49,7 +53,8 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
                     _lost.Add(new ReplicaId(topic.Id, index, brokerId));
                     lostPartitions.Add(partition);
                 }
-                else if (registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned && !IsInOnlineDirectory(registration))
+                else if (registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned
+                    && !IsInOnlineDirectory(registration))
                 {
                     recoverablePartitions.Add(partition);
                 }
@@ -71,7 +76,8 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
         var paths = string.Join(", ", newDirectories.Select(directory => directory.FullPath));
         if (paths.Length > 0 && !directories.Failures.Any() && missingPartitions.Count > 0)
         {
-            ReplicationEvents.DirectoryEmptied(logger, paths, missingPartitions.Count, FormatPartitionList(missingPartitions));
+            ReplicationEvents.DirectoryEmptied(
+                logger, paths, missingPartitions.Count, FormatPartitionList(missingPartitions));
         }
     }
 
@@ -91,8 +97,8 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
     }
 
     /// <summary>
-    /// A move can leave its source behind. While the directory that the metadata names is offline, that older copy must not lead: its new epoch
-    /// would later displace the records that the other directory has acknowledged.
+    /// A move can leave its source behind. While the directory that the metadata names is offline, that older copy must
+    /// not lead: its new epoch would later displace the records that the other directory has acknowledged.
     /// </summary>
     private bool HasCurrentLog(TopicPartition partition, Guid topicId, PartitionRegistration registration)
     {
@@ -120,7 +126,8 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
 
         // If no other directory can stand in for the assigned one, an operator has moved the folder.
         var home = directories.Of(log);
-        var standIn = directories.All.FirstOrDefault(directory => directory != home && directory.MayStandInFor(assigned));
+        var standIn = directories.All.FirstOrDefault(
+            directory => directory != home && directory.MayStandInFor(assigned));
         if (standIn is null)
         {
             return true;
@@ -130,7 +137,9 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
         return false;
     }
 
-    /// <summary>A disk that is not mounted shows as a directory without logs, but only until new partitions land there.</summary>
+    /// <summary>
+    /// A disk that is not mounted shows as a directory without logs, but only until new partitions land there.
+    /// </summary>
     private void MarkPossibleMountPoints()
     {
         var emptyDirectories = directories.All.Where(directory => directory.Logs.Count == 0).ToList();
@@ -156,14 +165,16 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
             }
             catch (LogIOException error) when (Shortages.Classify(error) is Shortage.None or Shortage.Space)
             {
-                // A failed directory gets no logs, and keeps old copies offline too. Other shortages postpone the start.
+                // A failed directory gets no logs, and keeps old copies offline too. Other shortages postpone the
+                // start.
                 directories.DiskFailed(directory.FullPath, error);
             }
         }
     }
 
     private static string FormatPartitionList(List<TopicPartition> partitions) =>
-        string.Join(", ", partitions.Take(MaxPartitionsInMessage)) + (partitions.Count > MaxPartitionsInMessage ? ", ..." : "");
+        string.Join(", ", partitions.Take(MaxPartitionsInMessage))
+        + (partitions.Count > MaxPartitionsInMessage ? ", ..." : "");
 
     private bool IsLost(PartitionRegistration registration)
     {
@@ -184,7 +195,8 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
         return hadDirectory && registration.Holders is [var onlyHolder] && onlyHolder == brokerId;
     }
 
-    private bool IsInOnlineDirectory(PartitionRegistration registration) => directories.OnlineIds.Contains(registration.DirectoryOf(brokerId));
+    private bool IsInOnlineDirectory(PartitionRegistration registration) =>
+        directories.OnlineIds.Contains(registration.DirectoryOf(brokerId));
 
     [LoggerMessage(
         Level = LogLevel.Error,

@@ -5,13 +5,20 @@ namespace Milena.Replication;
 
 /// <summary>Requests to move a replica to another log directory of this broker (AlterReplicaLogDirs).</summary>
 internal sealed class MoveRequests(
-    ReplicaMetadata metadata, ReplicaDirectory replicas, LogDirectories directories, DirectoryCordons cordons, LostReplicas lost, ReplicaMoves moves)
+    ReplicaMetadata metadata,
+    ReplicaDirectory replicas,
+    LogDirectories directories,
+    DirectoryCordons cordons,
+    LostReplicas lost,
+    ReplicaMoves moves)
 {
-    /// <summary>Starts a move: the records are copied while the replica keeps working, then the copy replaces it.</summary>
+    /// <summary>
+    /// Starts a move: the records are copied while the replica keeps working, then the copy replaces it.
+    /// </summary>
     /// <param name="path">The directory as it is configured.</param>
     /// <returns>
-    /// The Kafka error code; none if the move starts. REPLICA_NOT_AVAILABLE also means that the replica is created in that directory if it is
-    /// assigned to this broker later.
+    /// The Kafka error code; none if the move starts. REPLICA_NOT_AVAILABLE also means that the replica is created in
+    /// that directory if it is assigned to this broker later.
     /// </returns>
     public ErrorCode Begin(TopicPartition partition, string path)
     {

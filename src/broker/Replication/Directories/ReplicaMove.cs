@@ -17,7 +17,8 @@ internal sealed class ReplicaMove(Replica replica, LogDirectory target, MoveThre
     public MoveThread Thread => thread;
 
     /// <summary>
-    /// True once the new directory is being reported to the controller. The controller records the move first; the logs are swapped afterwards.
+    /// True once the new directory is being reported to the controller. The controller records the move first; the logs
+    /// are swapped afterwards.
     /// </summary>
     public bool IsPromised
     {

@@ -7,12 +7,15 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Moves replicas between this broker's log directories (KIP-113), on its own threads, copying a piece of each replica in turn.</summary>
+/// <summary>
+/// Moves replicas between this broker's log directories (KIP-113), on its own threads, copying a piece of each replica
+/// in turn.
+/// </summary>
 /// <remarks>
-/// The replica keeps working while a copy grows in the new directory. When the copy has caught up, the new directory is reported to the
-/// controller. When the controller has accepted it, the replica's actor pauses while the rest is copied and the copy replaces the log. A crash
-/// leaves one complete log, and an unfinished copy is continued; or it leaves both, which are then equal. The quota slows the copying, but not
-/// the last step of a move.
+/// The replica keeps working while a copy grows in the new directory. When the copy has caught up, the new directory is
+/// reported to the controller. When the controller has accepted it, the replica's actor pauses while the rest is copied
+/// and the copy replaces the log. A crash leaves one complete log, and an unfinished copy is continued; or it leaves
+/// both, which are then equal. The quota slows the copying, but not the last step of a move.
 /// </remarks>
 internal sealed class ReplicaMoves : IDisposable
 {
@@ -64,7 +67,8 @@ internal sealed class ReplicaMoves : IDisposable
     public ReplicaMove? Find(TopicPartition partition) => _moves.GetValueOrDefault(partition);
 
     /// <summary>
-    /// Starts moving a replica to the target, and cancels its move to any other directory. A replica that is already in the target stays there.
+    /// Starts moving a replica to the target, and cancels its move to any other directory. A replica that is already in
+    /// the target stays there.
     /// </summary>
     public void Begin(Replica replica, LogDirectory target)
     {
@@ -136,12 +140,13 @@ internal sealed class ReplicaMoves : IDisposable
     }
 
     /// <summary>
-    /// Reports the replica's directory to the controller, unless the metadata already shows it. Once a move is promised, that
-    /// is the target directory.
+    /// Reports the replica's directory to the controller, unless the metadata already shows it. Once a move is
+    /// promised, that is the target directory.
     /// </summary>
     public void ReportDirectory(Replica replica)
     {
-        if (_metadata.RegistrationOf(replica.Id) is not { } registration || !registration.Replicas.Contains(_metadata.BrokerId))
+        if (_metadata.RegistrationOf(replica.Id) is not { } registration
+            || !registration.Replicas.Contains(_metadata.BrokerId))
         {
             return;
         }
@@ -183,8 +188,8 @@ internal sealed class ReplicaMoves : IDisposable
 
     private void CopyNextPiece(ReplicaMove move) => RunMoveStep(move, () =>
     {
-        // A move waits for the quota, and for free space in the target directory. A promised move does not wait, because the metadata already
-        // shows the replica there.
+        // A move waits for the quota, and for free space in the target directory. A promised move does not wait,
+        // because the metadata already shows the replica there.
         var pause = move.IsPromised ? TimeSpan.Zero : GetCopyPause(move);
         if (pause > TimeSpan.Zero)
         {
@@ -193,7 +198,8 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         var replica = move.Replica;
-        var copy = move.Target.OpenFuture(replica.TopicPartition, replica.Id.TopicId, _metadata.SettingsOf(replica.TopicPartition));
+        var copy = move.Target.OpenFuture(
+            replica.TopicPartition, replica.Id.TopicId, _metadata.SettingsOf(replica.TopicPartition));
         var copier = new LogCopy(replica.Log, copy);
         var hasMore = copier.Step(PieceBytes);
         Quota.Record(copier.Copied);
@@ -218,7 +224,8 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         move.IsPromised = true;
-        _ = SupervisedLoop.Ends(error => AbandonMove(move, error.Message)).RunAsync(() => ReportTargetToControllerAsync(move), CancellationToken.None);
+        _ = SupervisedLoop.Ends(error => AbandonMove(move, error.Message))
+            .RunAsync(() => ReportTargetToControllerAsync(move), CancellationToken.None);
     });
 
     private TimeSpan GetCopyPause(ReplicaMove move)
@@ -245,7 +252,8 @@ internal sealed class ReplicaMoves : IDisposable
         {
             try
             {
-                var response = await _assignments.SubmitAsync(replica.Id, move.Target.Identity.DirectoryId).ConfigureAwait(false);
+                var response =
+                    await _assignments.SubmitAsync(replica.Id, move.Target.Identity.DirectoryId).ConfigureAwait(false);
                 if (response == ErrorCode.None)
                 {
                     move.Thread.Enqueue(() => CopyNextPiece(move));
@@ -257,8 +265,8 @@ internal sealed class ReplicaMoves : IDisposable
             }
             catch (OperationCanceledException)
             {
-                // Another report replaced this one: the replica has failed or left this broker, or its actor reported the old directory just before
-                // this move was promised.
+                // Another report replaced this one: the replica has failed or left this broker, or its actor reported
+                // the old directory just before this move was promised.
                 continue;
             }
         }
@@ -326,7 +334,9 @@ internal sealed class ReplicaMoves : IDisposable
         _replicas.Changed.Notify();
     }
 
-    /// <summary>Runs a step of a move. A disk error or a damaged batch ends the move, and the replica stays where it is.</summary>
+    /// <summary>
+    /// Runs a step of a move. A disk error or a damaged batch ends the move, and the replica stays where it is.
+    /// </summary>
     private void RunMoveStep(ReplicaMove move, Action action)
     {
         if (_stopping || move.IsCancelled)
@@ -356,7 +366,8 @@ internal sealed class ReplicaMoves : IDisposable
         {
             step();
         }
-        catch (Exception e) when (Shortages.Classify(e) is not (Shortage.None or Shortage.Space) || move.Replica.Log.IsInterrupted)
+        catch (Exception e)
+            when (Shortages.Classify(e) is not (Shortage.None or Shortage.Space) || move.Replica.Log.IsInterrupted)
         {
             ReplicationEvents.MoveStartsOver(_logger, move.Replica.TopicPartition, e.Message);
             // After the swap, the copy is the replica's log.

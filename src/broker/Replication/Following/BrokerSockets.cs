@@ -7,9 +7,9 @@ namespace Milena.Replication;
 
 /// <summary>Connects sockets to other brokers, with options that make them fail quickly when the link is cut.</summary>
 /// <remarks>
-/// TCP doubles its retransmission pause with each lost packet. A connection that survives an outage can therefore stay silent for as long again,
-/// while a new connection works at once. The other machine's kernel sends all acknowledgements that these timeouts wait for, so a broker that is only
-/// slow or paused keeps its connections.
+/// TCP doubles its retransmission pause with each lost packet. A connection that survives an outage can therefore stay
+/// silent for as long again, while a new connection works at once. The other machine's kernel sends all
+/// acknowledgements that these timeouts wait for, so a broker that is only slow or paused keeps its connections.
 /// </remarks>
 internal static class BrokerSockets
 {
@@ -17,14 +17,19 @@ internal static class BrokerSockets
     private const int ProbeIntervalSeconds = 1;
     private const int ProbeCount = 3;
 
-    /// <summary>Linux's TCP_USER_TIMEOUT: how long sent bytes may stay unacknowledged. No probes are sent meanwhile.</summary>
+    /// <summary>
+    /// Linux's TCP_USER_TIMEOUT: how long sent bytes may stay unacknowledged. No probes are sent meanwhile.
+    /// </summary>
     private const int UserTimeoutOption = 18;
 
     /// <summary>Enough for one packet to be lost and sent again.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
 
-    /// <exception cref="SocketException">The name is unknown, or its machine refuses the connection or does not respond.</exception>
-    public static async Task ConnectAsync(Socket socket, string host, int port, FailureTimeouts timeouts, CancellationToken cancellation)
+    /// <exception cref="SocketException">
+    /// The name is unknown, or its machine refuses the connection or does not respond.
+    /// </exception>
+    public static async Task ConnectAsync(
+        Socket socket, string host, int port, FailureTimeouts timeouts, CancellationToken cancellation)
     {
         // Resolve the name outside the connect timeout, because a slow name server does not mean that the link is cut.
         var addresses = await Dns.GetHostAddressesAsync(host, cancellation).ConfigureAwait(false);
@@ -38,7 +43,8 @@ internal static class BrokerSockets
             throw new SocketException((int)SocketError.TimedOut);
         }
 
-        var probeAfterSeconds = (int)Math.Ceiling(timeouts.ForSilence(TimeSpan.FromSeconds(ProbeAfterSeconds)).TotalSeconds);
+        var probeAfterSeconds =
+            (int)Math.Ceiling(timeouts.ForSilence(TimeSpan.FromSeconds(ProbeAfterSeconds)).TotalSeconds);
         var userTimeoutMs = (probeAfterSeconds + (ProbeCount * ProbeIntervalSeconds)) * 1000;
         // Set the options only after connecting: .NET cannot try a second address with a socket that has them.
         socket.TryEnableKeepAlive();
@@ -48,7 +54,10 @@ internal static class BrokerSockets
         socket.TrySetLinuxTcpOption(UserTimeoutOption, userTimeoutMs);
     }
 
-    /// <summary>Whether either side has closed a connection. It reads no data, so it may run beside a read. Always false outside Linux.</summary>
+    /// <summary>
+    /// Whether either side has closed a connection. It reads no data, so it may run beside a read. Always false outside
+    /// Linux.
+    /// </summary>
     public static bool IsClosed(Socket socket)
     {
         if (!OperatingSystem.IsLinux())

@@ -3,15 +3,21 @@ using Milena.Model;
 namespace Milena.Replication;
 
 /// <summary>The end of a follower's log as its actor last reported it. The next fetch starts there.</summary>
-/// <param name="LeaderEpoch">The epoch of the leader that it follows. The actor rejects responses that were fetched for another position.</param>
+/// <param name="LeaderEpoch">
+/// The epoch of the leader that it follows. The actor rejects responses that were fetched for another position.
+/// </param>
 /// <param name="Offset">The log end offset.</param>
-/// <param name="LastEpoch">The epoch of the last batch; -1 in an empty log. The leader uses it to detect that the logs diverge.</param>
+/// <param name="LastEpoch">
+/// The epoch of the last batch; -1 in an empty log. The leader uses it to detect that the logs diverge.
+/// </param>
 public sealed record FetchPosition(int LeaderEpoch, long Offset, int LastEpoch);
 
 /// <summary>The actor's response to a fetcher's command.</summary>
 /// <param name="Next">The position of the next fetch; null if the replica no longer follows in that epoch.</param>
 public readonly record struct FollowResult(ErrorCode Error, FetchPosition? Next, string? Message = null)
 {
-    /// <summary>The flush that must end before a fetch may report the new position; null if <c>flush.messages</c> asks for none.</summary>
+    /// <summary>
+    /// The flush that must end before a fetch may report the new position; null if <c>flush.messages</c> asks for none.
+    /// </summary>
     public Task? Flushed { get; init; }
 }

@@ -1,10 +1,12 @@
 namespace Milena.Replication;
 
 /// <summary>
-/// The partitions of one fetcher, and which of them have changed since the last request, are paused, or are held back by a throttle.
+/// The partitions of one fetcher, and which of them have changed since the last request, are paused, or are held back
+/// by a throttle.
 /// </summary>
 /// <remarks>
-/// Thread-safe: replicas are added and removed while the fetcher works. The cost of a round depends on what changed, not on the number of partitions.
+/// Thread-safe: replicas are added and removed while the fetcher works. The cost of a round depends on what changed,
+/// not on the number of partitions.
 /// </remarks>
 internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle throttle)
 {
@@ -56,7 +58,8 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     }
 
     /// <summary>
-    /// Sends the partition's new position with the next request. Does nothing if the partition was removed or added again meanwhile.
+    /// Sends the partition's new position with the next request. Does nothing if the partition was removed or added
+    /// again meanwhile.
     /// </summary>
     public void ContinueFetching(FollowedPartition followed)
     {
@@ -111,7 +114,9 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>Releases all partitions that the throttle holds back. The next round may hold them back again.</summary>
+    /// <summary>
+    /// Releases all partitions that the throttle holds back. The next round may hold them back again.
+    /// </summary>
     public void ReleaseThrottled()
     {
         lock (_gate)
@@ -135,7 +140,9 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         }
     }
 
-    /// <summary>Ends the pause of a partition that <see cref="PrepareNextRound"/> left out until its log is flushed.</summary>
+    /// <summary>
+    /// Ends the pause of a partition that <see cref="PrepareNextRound"/> left out until its log is flushed.
+    /// </summary>
     public void ResumeAfterFlush(FollowedPartition followed)
     {
         lock (_gate)
@@ -172,14 +179,18 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
             var requestedKeys = all ? _partitions.Keys.Where(IsFetchable) : _changed;
             var requested = requestedKeys.Select(key => _partitions[key]);
-            var round = new FetcherRound([.. requested], [.. _removedFromSession], IsIdle: false, _added.Task, untilNext, unflushed);
+            var round = new FetcherRound(
+                [.. requested], [.. _removedFromSession], IsIdle: false, _added.Task, untilNext, unflushed);
             _changed.Clear();
             _removedFromSession.Clear();
             return round;
         }
     }
 
-    /// <summary>A fetch acknowledges everything below its offset, so none may name a partition whose log has to be flushed first.</summary>
+    /// <summary>
+    /// A fetch acknowledges everything below its offset, so none may name a partition whose log has to be flushed
+    /// first.
+    /// </summary>
     private IReadOnlyList<FollowedPartition> PauseUnflushed(IEnumerable<FollowedKey> candidates)
     {
         var unflushed = candidates
@@ -219,7 +230,9 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         return TimeSpan.MaxValue;
     }
 
-    /// <summary>Holds back all throttled partitions that are behind while the quota is exceeded, and releases them otherwise.</summary>
+    /// <summary>
+    /// Holds back all throttled partitions that are behind while the quota is exceeded, and releases them otherwise.
+    /// </summary>
     /// <returns>The time until they may be fetched again; <c>TimeSpan.MaxValue</c> if none is held back.</returns>
     private TimeSpan ApplyThrottle()
     {
@@ -250,7 +263,8 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
     private void ResumeHeldBackPartitions()
     {
-        // Least recently served first: the leader serves partitions in the order of the request, and may reach the quota before the last one.
+        // Least recently served first: the leader serves partitions in the order of the request, and may reach the
+        // quota before the last one.
         foreach (var key in _heldBack.OrderBy(key => _partitions[key].ServedAt))
         {
             _behind.Add(key);
@@ -269,7 +283,8 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
     private bool IsFetchable(FollowedKey key) => !_paused.Contains(key) && !_heldBack.Contains(key);
 
-    private bool IsStillFollowed(FollowedPartition followed) => _partitions.TryGetValue(followed.Key, out var current) && ReferenceEquals(current, followed);
+    private bool IsStillFollowed(FollowedPartition followed) =>
+        _partitions.TryGetValue(followed.Key, out var current) && ReferenceEquals(current, followed);
 
     private void MarkChanged(FollowedKey key)
     {
@@ -289,10 +304,17 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 /// <param name="Gone">The partitions that the leader must remove from the session.</param>
 /// <param name="IsIdle">There is nothing to fetch: all partitions are paused or held back.</param>
 /// <param name="Added">
-/// Completes when the leader must learn something at once: a partition was added or must be named, or the throttle has changed.
+/// Completes when the leader must learn something at once: a partition was added or must be named, or the throttle has
+/// changed.
 /// </param>
-/// <param name="UntilNext">The time until a paused or held-back partition is due; <c>TimeSpan.MaxValue</c> if there is none.</param>
+/// <param name="UntilNext">
+/// The time until a paused or held-back partition is due; <c>TimeSpan.MaxValue</c> if there is none.
+/// </param>
 /// <param name="Unflushed">The partitions that are paused from this round on, until their logs are flushed.</param>
 internal readonly record struct FetcherRound(
-    IReadOnlyList<FollowedPartition> Changed, IReadOnlyList<FollowedKey> Gone, bool IsIdle, Task Added, TimeSpan UntilNext,
+    IReadOnlyList<FollowedPartition> Changed,
+    IReadOnlyList<FollowedKey> Gone,
+    bool IsIdle,
+    Task Added,
+    TimeSpan UntilNext,
     IReadOnlyList<FollowedPartition> Unflushed);

@@ -26,7 +26,8 @@ internal sealed class FollowedPartition(Replica replica, FetchPosition position,
     public long DueAt { get; set; }
 
     /// <summary>
-    /// Whether the replica lacks records that were committed at the leader's last response. Before the first response: whether it is out of sync.
+    /// Whether the replica lacks records that were committed at the leader's last response. Before the first response:
+    /// whether it is out of sync.
     /// </summary>
     public bool IsBehind { get; set; } = !isInSync;
 
@@ -40,7 +41,9 @@ internal sealed class FollowedPartition(Replica replica, FetchPosition position,
 /// <summary>The position of a partition that was last sent to the leader.</summary>
 internal readonly record struct SentPosition(FollowedPartition Followed, FetchPosition Position);
 
-/// <summary>The follower's half of a fetch session: a request names only what has changed since the last one (KIP-227).</summary>
+/// <summary>
+/// The follower's half of a fetch session: a request names only what has changed since the last one (KIP-227).
+/// </summary>
 /// <remarks>Not thread-safe. Belongs to one connection.</remarks>
 internal sealed class FollowerSession(int brokerId, ReplicationSettings settings)
 {
@@ -51,9 +54,12 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
     /// <summary>The leader has no session for this follower: the next request must name all partitions.</summary>
     public bool IsNew => _sessionEpoch == 0;
 
-    /// <param name="changed">The partitions whose position differs from the one last sent; all partitions in a new session.</param>
+    /// <param name="changed">
+    /// The partitions whose position differs from the one last sent; all partitions in a new session.
+    /// </param>
     /// <param name="gone">The partitions that are no longer fetched, whether or not the leader knows them.</param>
-    public FetchRequest BuildRequest(IReadOnlyList<FollowedPartition> changed, IReadOnlyList<FollowedKey> gone, long brokerEpoch, TimeSpan maxWait)
+    public FetchRequest BuildRequest(
+        IReadOnlyList<FollowedPartition> changed, IReadOnlyList<FollowedKey> gone, long brokerEpoch, TimeSpan maxWait)
     {
         var request = new FetchRequest
         {
@@ -124,8 +130,11 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
         return ErrorCode.None;
     }
 
-    /// <summary>The position that a response for this partition belongs to; null if the partition was not requested.</summary>
-    public SentPosition? FindSentPosition(FollowedKey key) => _sentPositions.TryGetValue(key, out var sent) ? sent : null;
+    /// <summary>
+    /// The position that a response for this partition belongs to; null if the partition was not requested.
+    /// </summary>
+    public SentPosition? FindSentPosition(FollowedKey key) =>
+        _sentPositions.TryGetValue(key, out var sent) ? sent : null;
 
     private FetchRequest.FetchPartition CreateAndTrackFetchPartition(FollowedPartition followed)
     {

@@ -1,11 +1,16 @@
 namespace Milena.Replication;
 
-/// <summary>The time after a working connection to a leader has broken, in which a failover is likely. Thread-safe.</summary>
+/// <summary>
+/// The time after a working connection to a leader has broken, in which a failover is likely. Thread-safe.
+/// </summary>
 public sealed class LeaderOutage(int leader, TimeProvider time)
 {
     private const long NotBegun = long.MinValue;
 
-    /// <summary>Enough to elect a controller and fence a broker. A waiting request also delays the later responses on its connection.</summary>
+    /// <summary>
+    /// Enough to elect a controller and fence a broker. A waiting request also delays the later responses on its
+    /// connection.
+    /// </summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(500);
 
     private readonly TaskCompletionSource _reconnected = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,17 +6,24 @@ using Milena.Protocol;
 
 namespace Milena.Replication;
 
-/// <summary>Copies all partitions that this broker follows from one leader, in a loop over its own connection.</summary>
+/// <summary>
+/// Copies all partitions that this broker follows from one leader, in a loop over its own connection.
+/// </summary>
 /// <remarks>
-/// The fetcher decides nothing. It passes the leader's responses to the replicas' actors, which reject responses for an earlier leader epoch. The
-/// next fetch is sent when all partitions of the last one are appended. A partition that fails is paused and does not delay the others.
+/// The fetcher decides nothing. It passes the leader's responses to the replicas' actors, which reject responses for an
+/// earlier leader epoch. The next fetch is sent when all partitions of the last one are appended. A partition that
+/// fails is paused and does not delay the others.
 /// </remarks>
 internal sealed class ReplicaFetcher
 {
-    /// <summary>The first pause after an error that new metadata may resolve. It doubles up to <c>replica.fetch.backoff.ms</c>.</summary>
+    /// <summary>
+    /// The first pause after an error that new metadata may resolve. It doubles up to <c>replica.fetch.backoff.ms</c>.
+    /// </summary>
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>How long the next fetch waits for flushes. Partitions on a slower disk are left out of it, and join a later one.</summary>
+    /// <summary>
+    /// How long the next fetch waits for flushes. Partitions on a slower disk are left out of it, and join a later one.
+    /// </summary>
     private static readonly TimeSpan MaxFlushWait = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The first Fetch version that carries the follower's broker epoch.</summary>
@@ -31,7 +38,10 @@ internal sealed class ReplicaFetcher
     private FollowerSession? _session;
     private int _consecutiveFailures;
 
-    /// <summary>Begins when the connection breaks. Null until a fetch on it has succeeded: a leader that rejects all fetches is alive.</summary>
+    /// <summary>
+    /// Begins when the connection breaks. Null until a fetch on it has succeeded: a leader that rejects all fetches is
+    /// alive.
+    /// </summary>
     private volatile LeaderOutage? _outage;
 
     public ReplicaFetcher(int leader, FetcherContext context)
@@ -119,11 +129,13 @@ internal sealed class ReplicaFetcher
         }
 
         var connection = _connection ?? await ConnectToLeaderAsync().ConfigureAwait(false);
-        var brokerEpoch = _context.Broker(_context.BrokerId)?.Epoch ?? throw new IOException("This broker is not registered yet.");
+        var brokerEpoch = _context.Broker(_context.BrokerId)?.Epoch
+            ?? throw new IOException("This broker is not registered yet.");
         // Limit the wait, so that a partition whose pause ends does not have to wait for a long poll.
         var maxWait = round.UntilNext < _context.Settings.MaxWait ? round.UntilNext : _context.Settings.MaxWait;
         var request = _session!.BuildRequest(round.Changed, round.Gone, brokerEpoch, maxWait);
-        var pendingResponse = connection.RequestAsync<FetchResponse>(ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
+        var pendingResponse = connection.RequestAsync<FetchResponse>(
+            ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
         if (round.Added.IsCompleted)
         {
             // Something was added while this request was being built, and is missing from it.
@@ -161,8 +173,10 @@ internal sealed class ReplicaFetcher
         await _context.Logs.FlushRecordsAsync(followed.Replica.Log).ConfigureAwait(false);
         if (followed.Replica.Log.MustFlush)
         {
-            // The disk has failed, or the log is closed. The replica's actor ends the following; until then the partition must not spin.
-            await Task.Delay(_context.Settings.BackOff, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // The disk has failed, or the log is closed. The replica's actor ends the following; until then the
+            // partition must not spin.
+            await Task.Delay(_context.Settings.BackOff, _context.Time, _stopped.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         _partitions.ResumeAfterFlush(followed);
@@ -193,8 +207,10 @@ internal sealed class ReplicaFetcher
     private async Task<ILeaderConnection> ConnectToLeaderAsync()
     {
         var endPoint = _context.Broker(Leader)?.EndPoint(_context.Settings.ListenerName)
-            ?? throw new IOException($"Broker {Leader} is not registered with a listener {_context.Settings.ListenerName}.");
-        _connection = await _context.Connector.ConnectAsync(Leader, endPoint, _context.Settings.SocketTimeout, _stopped.Token).ConfigureAwait(false);
+            ?? throw new IOException(
+                $"Broker {Leader} is not registered with a listener {_context.Settings.ListenerName}.");
+        _connection = await _context.Connector.ConnectAsync(
+            Leader, endPoint, _context.Settings.SocketTimeout, _stopped.Token).ConfigureAwait(false);
         if (_connection.VersionOf(ApiKey.Fetch) < MinFetchVersion)
         {
             throw new InvalidDataException(
@@ -280,7 +296,9 @@ internal sealed class ReplicaFetcher
 
         if (flushes is not null)
         {
-            await Task.WhenAll(flushes).WaitAsync(MaxFlushWait, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(flushes)
+                .WaitAsync(MaxFlushWait, _context.Time, _stopped.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         foreach (var sent in outOfRange)
@@ -301,7 +319,8 @@ internal sealed class ReplicaFetcher
     /// <summary>Hands the response to the replica's actor, the only one that writes its log.</summary>
     private static Task<FollowResult> SendToReplica(SentPosition sent, FetchResponse.PartitionData data)
     {
-        // Continuations run synchronously, so the actor's thread sends the next fetch itself. Waking another thread would cost more than the fetch.
+        // Continuations run synchronously, so the actor's thread sends the next fetch itself. Waking another thread
+        // would cost more than the fetch.
         var reply = new TaskCompletionSource<FollowResult>();
         sent.Followed.Replica.Actor.Tell(CreateReplicaCommand(sent, data, reply), ActorRefs.NoSender);
         return reply.Task;
@@ -329,10 +348,14 @@ internal sealed class ReplicaFetcher
             return new ReplicaActor.AdoptPurged(position, purgedOffset, data.LogStartOffset, reply);
         }
 
-        return new ReplicaActor.AppendFetched(position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply);
+        return new ReplicaActor.AppendFetched(
+            position, data.Records.Memory, data.HighWatermark, data.LogStartOffset, reply);
     }
 
-    /// <summary>After OFFSET_OUT_OF_RANGE, asks the leader for its log start offset, which decides whether this log must start again.</summary>
+    /// <summary>
+    /// After OFFSET_OUT_OF_RANGE, asks the leader for its log start offset, which decides whether this log must start
+    /// again.
+    /// </summary>
     private async Task HandleOffsetOutOfRangeAsync(SentPosition sent, ILeaderConnection connection)
     {
         const long earliest = -2;
@@ -347,12 +370,21 @@ internal sealed class ReplicaFetcher
                 new()
                 {
                     Name = partition.Topic,
-                    Partitions = [new() { PartitionIndex = partition.Partition, CurrentLeaderEpoch = position.LeaderEpoch, Timestamp = earliest }],
+                    Partitions =
+                    [
+                        new()
+                        {
+                            PartitionIndex = partition.Partition,
+                            CurrentLeaderEpoch = position.LeaderEpoch,
+                            Timestamp = earliest,
+                        },
+                    ],
                 },
             ],
         };
         var response =
-            await connection.RequestAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, _context.Settings.SocketTimeout, _stopped.Token)
+            await connection.RequestAsync<ListOffsetsResponse>(
+                ApiKey.ListOffsets, request, _context.Settings.SocketTimeout, _stopped.Token)
             .ConfigureAwait(false);
         if (response.Topics is not [{ Partitions: [var result] }])
         {
@@ -390,7 +422,8 @@ internal sealed class ReplicaFetcher
             return null;
         }
 
-        // If the replica follows another leader by now, its actor has moved it to another fetcher, and this position is no longer used.
+        // If the replica follows another leader by now, its actor has moved it to another fetcher, and this position is
+        // no longer used.
         followed.Failures = 0;
         if (result.Next is { } next && next != followed.Position)
         {
@@ -408,6 +441,7 @@ internal sealed class ReplicaFetcher
         followed.DueAt = _context.Time.GetTimestamp() + (long)(pause.TotalSeconds * _context.Time.TimestampFrequency);
         _partitions.Pause(followed);
         ReplicationEvents.FetchFailed(
-            _context.Logger, followed.Replica.TopicPartition, Leader, followed.Position.LeaderEpoch, followed.Position.Offset, error, message);
+            _context.Logger, followed.Replica.TopicPartition, Leader, followed.Position.LeaderEpoch,
+            followed.Position.Offset, error, message);
     }
 }

@@ -6,8 +6,14 @@ namespace Milena.Replication;
 /// <summary>What fetchers need of their broker.</summary>
 /// <param name="Broker">The committed registration of a broker.</param>
 internal sealed record FetcherContext(
-    int BrokerId, ReplicationSettings Settings, ILeaderConnector Connector, Func<int, BrokerRegistration?> Broker, ReplicaLogs Logs,
-    ReplicationThrottle Throttle, TimeProvider Time, ILogger Logger);
+    int BrokerId,
+    ReplicationSettings Settings,
+    ILeaderConnector Connector,
+    Func<int, BrokerRegistration?> Broker,
+    ReplicaLogs Logs,
+    ReplicationThrottle Throttle,
+    TimeProvider Time,
+    ILogger Logger);
 
 /// <summary>The fetchers of this broker, one per leader, and which fetcher has which replica.</summary>
 /// <remarks>Thread-safe. Replica actors add and remove themselves, and never wait for a fetcher.</remarks>
@@ -17,7 +23,10 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
     private readonly Dictionary<int, ReplicaFetcher> _byLeader = [];
     private readonly Dictionary<Replica, ReplicaFetcher> _byReplica = [];
 
-    /// <summary>The outages of stopped fetchers. A failover stops a fetcher, and may be over before clients ask for the new leader.</summary>
+    /// <summary>
+    /// The outages of stopped fetchers. A failover stops a fetcher, and may be over before clients ask for the new
+    /// leader.
+    /// </summary>
     private readonly List<LeaderOutage> _outages = [];
     private bool _disposed;
 
@@ -52,7 +61,10 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
         }
     }
 
-    /// <summary>Reports the replica's log start offset to the leader with the next fetch. Does nothing if the replica is not following.</summary>
+    /// <summary>
+    /// Reports the replica's log start offset to the leader with the next fetch. Does nothing if the replica is not
+    /// following.
+    /// </summary>
     public void ReportLogStart(Replica replica)
     {
         lock (_gate)

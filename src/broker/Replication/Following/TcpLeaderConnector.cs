@@ -11,16 +11,21 @@ using Milena.Wire;
 namespace Milena.Replication;
 
 /// <summary>Connections over TCP, in Kafka's protocol.</summary>
-/// <param name="security">How this broker authenticates to other brokers; null on a listener without TLS and SASL.</param>
+/// <param name="security">
+/// How this broker authenticates to other brokers; null on a listener without TLS and SASL.
+/// </param>
 /// <param name="timeouts">Null for the built-in ones.</param>
-public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = null, FailureTimeouts? timeouts = null) : ILeaderConnector
+public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = null, FailureTimeouts? timeouts = null)
+    : ILeaderConnector
 {
-    public async Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<ILeaderConnection> ConnectAsync(
+        int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
     {
         var connection = new TcpLeaderConnection($"broker-{brokerId}-fetcher", security);
         try
         {
-            await connection.OpenAsync(endPoint, timeout, timeouts ?? FailureTimeouts.Default, cancellation).ConfigureAwait(false);
+            await connection.OpenAsync(endPoint, timeout, timeouts ?? FailureTimeouts.Default, cancellation)
+                .ConfigureAwait(false);
             return connection;
         }
         catch
@@ -65,21 +70,27 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             _clientId = clientId;
             _security = security;
             _timeoutTimer = new Timer(
-                static connection => ((TcpLeaderConnection)connection!).CloseOnTimeout(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                static connection => ((TcpLeaderConnection)connection!).CloseOnTimeout(),
+                this,
+                Timeout.InfiniteTimeSpan,
+                Timeout.InfiniteTimeSpan);
         }
 
         public bool IsClosed => BrokerSockets.IsClosed(_socket);
 
-        public async Task OpenAsync(BrokerEndPoint endPoint, TimeSpan timeout, FailureTimeouts timeouts, CancellationToken cancellation)
+        public async Task OpenAsync(
+            BrokerEndPoint endPoint, TimeSpan timeout, FailureTimeouts timeouts, CancellationToken cancellation)
         {
             await RunWithTimeoutAsync(timeout, cancellation, async () =>
             {
-                await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, timeouts, cancellation).ConfigureAwait(false);
+                await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, timeouts, cancellation)
+                    .ConfigureAwait(false);
                 _hasConnected = true;
                 if (_security is not null)
                 {
                     var stream = new NetworkStream(_socket);
-                    _secureStream = await _security.SecureAsync(stream, endPoint.Host, cancellation).ConfigureAwait(false);
+                    _secureStream = await _security.SecureAsync(stream, endPoint.Host, cancellation)
+                        .ConfigureAwait(false);
                 }
             }).ConfigureAwait(false);
             var request = new ApiVersionsRequest
@@ -87,7 +98,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
                 ClientSoftwareName = "milena",
                 ClientSoftwareVersion = typeof(TcpLeaderConnector).Assembly.GetName().Version!.ToString(3)
             };
-            var response = await RequestAsync<ApiVersionsResponse>(ApiKey.ApiVersions, request, timeout, cancellation).ConfigureAwait(false);
+            var response = await RequestAsync<ApiVersionsResponse>(ApiKey.ApiVersions, request, timeout, cancellation)
+                .ConfigureAwait(false);
             if (response.ErrorCode != ErrorCode.None)
             {
                 throw new InvalidDataException($"The leader returned {response.ErrorCode} for ApiVersions.");
@@ -112,7 +124,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             return version;
         }
 
-        public async Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<TResponse> RequestAsync<TResponse>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
             await ReauthenticateIfDueAsync(timeout, cancellation).ConfigureAwait(false);
@@ -121,7 +134,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             var length = 0;
             await RunWithTimeoutAsync(timeout, cancellation, async () =>
             {
-                await EnqueueSendAsync(key, version, correlationId, request, mayWake: key == ApiKey.Fetch).ConfigureAwait(false);
+                await EnqueueSendAsync(key, version, correlationId, request, mayWake: key == ApiKey.Fetch)
+                    .ConfigureAwait(false);
                 length = await ReceiveFrameAsync(isLast: true).ConfigureAwait(false);
             }).ConfigureAwait(false);
             return Frames.Decode<TResponse>(key, version, correlationId, _responseBuffer.AsMemory(sizeof(int), length));
@@ -155,16 +169,18 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
                 for (var index = 0; index < requests.Count; index++)
                 {
                     var length = await ReceiveFrameAsync(isLast: index == requests.Count - 1).ConfigureAwait(false);
-                    responses.Add(Frames.Decode<TResponse>(key, version, firstId + index, _responseBuffer.AsSpan(sizeof(int), length).ToArray()));
+                    responses.Add(
+                        Frames.Decode<TResponse>(
+                            key, version, firstId + index, _responseBuffer.AsSpan(sizeof(int), length).ToArray()));
                 }
             }).ConfigureAwait(false);
             return responses;
         }
 
         /// <remarks>
-        /// Any later request on this connection ends the fetch that waits at the leader. An empty produce request with acks=0 is used, because it
-        /// is the only request without a response. Leaders of earlier builds accept it and keep waiting. If the connection is lost, the running
-        /// fetch reports the error.
+        /// Any later request on this connection ends the fetch that waits at the leader. An empty produce request with
+        /// acks=0 is used, because it is the only request without a response. Leaders of earlier builds accept it and
+        /// keep waiting. If the connection is lost, the running fetch reports the error.
         /// </remarks>
         public void WakeUp()
         {
@@ -204,7 +220,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             }
 
             var sessionLifetime = await _security
-                .LogInAsync((key, request) => RequestAsync<IResponseMessage>(key, request, timeout, cancellation), cancellation)
+                .LogInAsync(
+                    (key, request) => RequestAsync<IResponseMessage>(key, request, timeout, cancellation), cancellation)
                 .ConfigureAwait(false);
             if (sessionLifetime is { } lifetime)
             {
@@ -213,13 +230,14 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         }
 
         /// <summary>
-        /// Ends a step that times out or is cancelled by closing the socket, which cannot be used afterwards anyway. Setting and stopping one timer
-        /// costs far less than a cancellation token for each read and write.
+        /// Ends a step that times out or is cancelled by closing the socket, which cannot be used afterwards anyway.
+        /// Setting and stopping one timer costs far less than a cancellation token for each read and write.
         /// </summary>
         private async ValueTask RunWithTimeoutAsync(TimeSpan timeout, CancellationToken cancellation, Func<Task> step)
         {
             cancellation.ThrowIfCancellationRequested();
-            using var registration = cancellation.UnsafeRegister(static connection => ((TcpLeaderConnection)connection!)._socket.Dispose(), this);
+            using var registration = cancellation.UnsafeRegister(
+                static connection => ((TcpLeaderConnection)connection!)._socket.Dispose(), this);
             _timeoutTimer.Change(timeout, Timeout.InfiniteTimeSpan);
             try
             {
@@ -254,7 +272,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             _socket.Dispose();
         }
 
-        private Task EnqueueSendAsync(ApiKey key, short version, int correlationId, IRequestMessage request, bool mayWake)
+        private Task EnqueueSendAsync(
+            ApiKey key, short version, int correlationId, IRequestMessage request, bool mayWake)
         {
             lock (_gate)
             {
@@ -264,7 +283,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             }
         }
 
-        private async Task SendAfterPreviousAsync(Task previousSend, ApiKey key, short version, int correlationId, IRequestMessage request)
+        private async Task SendAfterPreviousAsync(
+            Task previousSend, ApiKey key, short version, int correlationId, IRequestMessage request)
         {
             await previousSend.ConfigureAwait(false);
             using var frame = Frames.Encode(key, version, correlationId, _clientId, request);
@@ -294,7 +314,8 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             var frameSize = GetKnownFrameSize(bytesRead);
             while (bytesRead < frameSize)
             {
-                // Grow the buffer with the bytes received, not with the announced length, because the peer at that address cannot be trusted.
+                // Grow the buffer with the bytes received, not with the announced length, because the peer at that
+                // address cannot be trusted.
                 if (bytesRead == _responseBuffer.Length)
                 {
                     Array.Resize(ref _responseBuffer, (int)Math.Min(frameSize, 2L * _responseBuffer.Length));

@@ -3,18 +3,23 @@ using Milena.Metadata.Image;
 
 namespace Milena.Replication;
 
-/// <summary>Tracks which followers send this broker no fetch for any partition, because they are down or the link to them is cut.</summary>
+/// <summary>
+/// Tracks which followers send this broker no fetch for any partition, because they are down or the link to them is
+/// cut.
+/// </summary>
 /// <remarks>
-/// A follower fetches at least every <c>replica.fetch.wait.max.ms</c>, even if there are no records. A slow follower keeps fetching, and gets
-/// <c>replica.lag.time.max.ms</c> to catch up. A silent follower would block all producers for that long if only its link to this broker is cut,
-/// because the controller then sees no fault. Thread-safe.
+/// A follower fetches at least every <c>replica.fetch.wait.max.ms</c>, even if there are no records. A slow follower
+/// keeps fetching, and gets <c>replica.lag.time.max.ms</c> to catch up. A silent follower would block all producers for
+/// that long if only its link to this broker is cut, because the controller then sees no fault. Thread-safe.
 /// </remarks>
 internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
 {
     private readonly ConcurrentDictionary<int, long> _lastContact = new();
     private long _lastCheck = time.GetTimestamp();
 
-    /// <param name="settings">They set the silence limit, which is long enough to tolerate a few lost packets or a pause of the follower.</param>
+    /// <param name="settings">
+    /// They set the silence limit, which is long enough to tolerate a few lost packets or a pause of the follower.
+    /// </param>
     public static FollowerLiveness Of(ReplicationSettings settings, TimeProvider time)
     {
         const int missedFetches = 6;
@@ -37,8 +42,8 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
     public void RecordFetch(int brokerId) => _lastContact[brokerId] = time.GetTimestamp();
 
     /// <summary>
-    /// Called when this broker becomes leader of a partition. Gives the follower time to start fetching, because it may not have
-    /// followed this broker before.
+    /// Called when this broker becomes leader of a partition. Gives the follower time to start fetching, because it may
+    /// not have followed this broker before.
     /// </summary>
     public void StartGracePeriod(int brokerId)
     {
@@ -48,10 +53,13 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
         }
     }
 
-    public bool IsSilent(int brokerId) => _lastContact.TryGetValue(brokerId, out var lastFetchAt) && time.GetElapsedTime(lastFetchAt) > silentAfter;
+    public bool IsSilent(int brokerId) =>
+        _lastContact.TryGetValue(brokerId, out var lastFetchAt) && time.GetElapsedTime(lastFetchAt) > silentAfter;
 
     /// <summary>Whether any follower is silent. Call it periodically.</summary>
-    /// <param name="isExpected">Whether a follower is an active member of the cluster, as far as this broker knows.</param>
+    /// <param name="isExpected">
+    /// Whether a follower is an active member of the cluster, as far as this broker knows.
+    /// </param>
     public bool AnySilent(Func<int, bool> isExpected)
     {
         var now = time.GetTimestamp();

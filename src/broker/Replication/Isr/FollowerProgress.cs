@@ -39,7 +39,8 @@ internal sealed class FollowerProgress
 
     public void RecordFetch(long brokerEpoch, long fetchOffset, long leaderEndOffset, long nowMs)
     {
-        // While records keep arriving, a follower may never fetch at the very end. It is enough to reach the leader's end of the previous fetch.
+        // While records keep arriving, a follower may never fetch at the very end. It is enough to reach the leader's
+        // end of the previous fetch.
         if (fetchOffset >= leaderEndOffset)
         {
             LastCaughtUpMs = nowMs;
@@ -56,8 +57,8 @@ internal sealed class FollowerProgress
     }
 
     /// <summary>
-    /// The controller has removed the follower from the ISR, perhaps because its disk is short of space. Until the follower fetches again, the leader
-    /// neither waits for it nor adds it back.
+    /// The controller has removed the follower from the ISR, perhaps because its disk is short of space. Until the
+    /// follower fetches again, the leader neither waits for it nor adds it back.
     /// </summary>
     public void OnRemovedFromIsr()
     {
@@ -67,9 +68,12 @@ internal sealed class FollowerProgress
     }
 
     /// <summary>
-    /// Whether the follower still fetches, or has all records. An old fetch of a follower that has gone silent must not bring it back into the ISR.
+    /// Whether the follower still fetches, or has all records. An old fetch of a follower that has gone silent must not
+    /// bring it back into the ISR.
     /// </summary>
-    public bool IsFetching(long leaderEndOffset, long nowMs, long maxLagMs) => LogEndOffset == leaderEndOffset || nowMs - _lastFetchMs <= maxLagMs;
+    public bool IsFetching(long leaderEndOffset, long nowMs, long maxLagMs) =>
+        LogEndOffset == leaderEndOffset || nowMs - _lastFetchMs <= maxLagMs;
 
-    public bool IsCaughtUp(long leaderEndOffset, long nowMs, long maxLagMs) => LogEndOffset == leaderEndOffset || nowMs - LastCaughtUpMs <= maxLagMs;
+    public bool IsCaughtUp(long leaderEndOffset, long nowMs, long maxLagMs) =>
+        LogEndOffset == leaderEndOffset || nowMs - LastCaughtUpMs <= maxLagMs;
 }

@@ -3,7 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Replication;
 
-/// <summary>The controller as replicas use it: leaders request ISR changes, and brokers report the directories of their replicas.</summary>
+/// <summary>
+/// The controller as replicas use it: leaders request ISR changes, and brokers report the directories of their
+/// replicas.
+/// </summary>
 public interface IPartitionController
 {
     /// <exception cref="TimeoutException">No decision within the timeout; it may still come.</exception>

@@ -9,7 +9,9 @@ namespace Milena.Replication;
 internal sealed record PendingProposal(IsrProposal Proposal, IActorRef Leader);
 
 /// <summary>Sends the leaders' ISR proposals to the controller.</summary>
-/// <remarks>The controller rejects a second decision on the same partition epoch, so that nothing is decided twice.</remarks>
+/// <remarks>
+/// The controller rejects a second decision on the same partition epoch, so that nothing is decided twice.
+/// </remarks>
 internal sealed class IsrProposals(
     int brokerId, Func<long?> brokerEpoch, IPartitionController controller, TimeProvider time, ILogger logger)
     : ControllerBatches<PendingProposal>(brokerEpoch, MaxPerRequest, RetryAfter, time)
@@ -19,16 +21,20 @@ internal sealed class IsrProposals(
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Limits the warnings: the controller may be unreachable for hours, and gets ten requests a second.</summary>
+    /// <summary>
+    /// Limits the warnings: the controller may be unreachable for hours, and gets ten requests a second.
+    /// </summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
     private readonly TimeProvider _time = time;
     private long? _lastReportedAt;
 
     /// <summary>
-    /// Submits a proposal, replacing the replica's earlier one. The leader gets the response as <see cref="ReplicaActor.IsrResponded"/>.
+    /// Submits a proposal, replacing the replica's earlier one. The leader gets the response as
+    /// <see cref="ReplicaActor.IsrResponded"/>.
     /// </summary>
-    public void Submit(ReplicaId id, IsrProposal proposal, IActorRef leader) => EnqueueItem(id, new PendingProposal(proposal, leader));
+    public void Submit(ReplicaId id, IsrProposal proposal, IActorRef leader) =>
+        EnqueueItem(id, new PendingProposal(proposal, leader));
 
     /// <summary>Drops the proposal, because the replica no longer leads or newer metadata has decided it.</summary>
     public void Withdraw(ReplicaId id) => RemovePending(id);
@@ -74,7 +80,8 @@ internal sealed class IsrProposals(
         };
     }
 
-    private bool DeliverResponsesToLeaders(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, AlterPartitionResponse response)
+    private bool DeliverResponsesToLeaders(
+        IReadOnlyDictionary<ReplicaId, PendingProposal> batch, AlterPartitionResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -88,11 +95,12 @@ internal sealed class IsrProposals(
             foreach (var partition in topic.Partitions)
             {
                 var id = new ReplicaId(topic.TopicId, partition.PartitionIndex, brokerId);
-                // NOT_CONTROLLER comes from a former controller that does not know yet that it was replaced. It has decided nothing, so the proposal
-                // stays open and is sent to the next controller.
+                // NOT_CONTROLLER comes from a former controller that does not know yet that it was replaced. It has
+                // decided nothing, so the proposal stays open and is sent to the next controller.
                 if (partition.ErrorCode != ErrorCode.NotController && batch.TryGetValue(id, out var pending))
                 {
-                    var result = new IsrResponse(partition.ErrorCode, partition.LeaderEpoch, partition.PartitionEpoch, [.. partition.Isr]);
+                    var result = new IsrResponse(
+                        partition.ErrorCode, partition.LeaderEpoch, partition.PartitionEpoch, [.. partition.Isr]);
                     RemoveAnswered(id, pending);
                     pending.Leader.Tell(new ReplicaActor.IsrResponded(pending.Proposal, result), ActorRefs.NoSender);
                     answeredCount++;

@@ -5,16 +5,18 @@ using Milena.Model;
 namespace Milena.Replication;
 
 /// <summary>
-/// The leader's arithmetic for one partition: how far each follower is, the high watermark that follows, and which in-sync replicas to
-/// ask the controller for. No I/O.
+/// The leader's arithmetic for one partition: how far each follower is, the high watermark that follows, and which
+/// in-sync replicas to ask the controller for. No I/O.
 /// </summary>
 /// <remarks>
-/// A proposed ISR counts for the high watermark at once, together with the committed ISR. Either may be in force, so their union is the safe choice.
-/// Only the committed ISR counts for <c>min.insync.replicas</c>.
+/// A proposed ISR counts for the high watermark at once, together with the committed ISR. Either may be in force, so
+/// their union is the safe choice. Only the committed ISR counts for <c>min.insync.replicas</c>.
 /// </remarks>
 public sealed class PartitionLeader
 {
-    /// <summary>Without this pause, a rejected proposal would be repeated with the next fetch, a millisecond later.</summary>
+    /// <summary>
+    /// Without this pause, a rejected proposal would be repeated with the next fetch, a millisecond later.
+    /// </summary>
     private const long BackoffAfterErrorMs = 200;
 
     private readonly int _self;
@@ -32,9 +34,13 @@ public sealed class PartitionLeader
     private int _minInSyncReplicas = 1;
 
     /// <param name="logEndOffset">The leader's own log end offset when it took over: its epoch starts there.</param>
-    /// <param name="highWatermark">The high watermark it knew then: what is below it was committed under an earlier leader.</param>
+    /// <param name="highWatermark">
+    /// The high watermark it knew then: what is below it was committed under an earlier leader.
+    /// </param>
     /// <param name="maxLagMs"><c>replica.lag.time.max.ms</c>.</param>
-    /// <param name="interrupted">What the last actor of this replica knew. Its <see cref="Proposal"/> has to be submitted again.</param>
+    /// <param name="interrupted">
+    /// What the last actor of this replica knew. Its <see cref="Proposal"/> has to be submitted again.
+    /// </param>
     /// <param name="ownOffset"><inheritdoc cref="Appended" path="/param[@name='ownOffset']"/></param>
     public PartitionLeader(
         int self,
@@ -77,7 +83,8 @@ public sealed class PartitionLeader
     public long HighWatermark { get; private set; }
 
     /// <summary>
-    /// Everything below it is on every in-sync replica. It is above the high watermark only while there are too few in-sync replicas.
+    /// Everything below it is on every in-sync replica. It is above the high watermark only while there are too few
+    /// in-sync replicas.
     /// </summary>
     public long HeldByIsr { get; private set; }
 
@@ -96,7 +103,10 @@ public sealed class PartitionLeader
 
     public bool HasFollowers => _followers.Count > 0;
 
-    /// <summary>Whether fewer replicas are in sync than <c>min.insync.replicas</c>, or than the number of replicas if that is smaller.</summary>
+    /// <summary>
+    /// Whether fewer replicas are in sync than <c>min.insync.replicas</c>, or than the number of replicas if that is
+    /// smaller.
+    /// </summary>
     public bool IsUnderMinIsr => _isr.Length < EffectiveMinIsr;
 
     private int EffectiveMinIsr => Math.Min(_minInSyncReplicas, _followers.Count + 1);
@@ -105,7 +115,8 @@ public sealed class PartitionLeader
     public InterruptedLeadership Interrupt() => new(LeaderEpoch, PartitionEpoch, _isr, _minInSyncReplicas, _proposal);
 
     /// <param name="ownOffset">
-    /// How far the leader's own copy counts: less than its log end offset while records wait for a flush. Null for the log end offset.
+    /// How far the leader's own copy counts: less than its log end offset while records wait for a flush. Null for the
+    /// log end offset.
     /// </param>
     /// <returns>The resulting high watermark.</returns>
     public long Appended(long logEndOffset, long? ownOffset = null)
@@ -116,7 +127,9 @@ public sealed class PartitionLeader
     }
 
     /// <summary>A fetch from offset N means that the follower holds the same records as the leader below N.</summary>
-    /// <param name="leaderEndOffset">The leader's log end offset when the fetch was read; null for the current one.</param>
+    /// <param name="leaderEndOffset">
+    /// The leader's log end offset when the fetch was read; null for the current one.
+    /// </param>
     /// <returns>The resulting high watermark.</returns>
     public long Fetched(int follower, long brokerEpoch, long fetchOffset, long nowMs, long? leaderEndOffset = null)
     {
@@ -152,12 +165,15 @@ public sealed class PartitionLeader
     }
 
     /// <summary>Adopts a later committed state of the same leader epoch. The followers' progress is kept.</summary>
-    /// <returns>False if the state is not later than the known one, so that at most the settings were adopted.</returns>
+    /// <returns>
+    /// False if the state is not later than the known one, so that at most the settings were adopted.
+    /// </returns>
     public bool Adopt(PartitionRegistration registration, int minInSyncReplicas)
     {
         if (registration.PartitionEpoch >= PartitionEpoch)
         {
-            // Ignore the setting of an older state: it may be lower than the value with which the controller changed the ISR.
+            // Ignore the setting of an older state: it may be lower than the value with which the controller changed
+            // the ISR.
             _minInSyncReplicas = minInSyncReplicas;
         }
 
@@ -172,7 +188,8 @@ public sealed class PartitionLeader
                 }
             }
 
-            // Drop the pending proposal. It was based on an earlier state, so it is either what was just committed or will be rejected.
+            // Drop the pending proposal. It was based on an earlier state, so it is either what was just committed or
+            // will be rejected.
             _isr = registration.Isr;
             PartitionEpoch = registration.PartitionEpoch;
             _registration = registration;
@@ -185,12 +202,15 @@ public sealed class PartitionLeader
     }
 
     /// <summary>
-    /// Raises <c>min.insync.replicas</c> to the value of newer metadata. That metadata may name another leader, so a lower value counts only when the
-    /// whole state is adopted.
+    /// Raises <c>min.insync.replicas</c> to the value of newer metadata. That metadata may name another leader, so a
+    /// lower value counts only when the whole state is adopted.
     /// </summary>
-    public void RaiseMinInSyncReplicas(int minInSyncReplicas) => _minInSyncReplicas = Math.Max(_minInSyncReplicas, minInSyncReplicas);
+    public void RaiseMinInSyncReplicas(int minInSyncReplicas) =>
+        _minInSyncReplicas = Math.Max(_minInSyncReplicas, minInSyncReplicas);
 
-    /// <summary>Proposes a new ISR; null if it would equal the committed ISR, a proposal is pending, or one was just rejected.</summary>
+    /// <summary>
+    /// Proposes a new ISR; null if it would equal the committed ISR, a proposal is pending, or one was just rejected.
+    /// </summary>
     public IsrProposal? Propose(long nowMs)
     {
         _nowMs = nowMs;
@@ -215,7 +235,8 @@ public sealed class PartitionLeader
         var isr = new List<int>(_isr.Length + 1);
         foreach (var replica in _isr)
         {
-            if (!_followers.TryGetValue(replica, out var progress) || progress.IsCaughtUp(_logEndOffset, nowMs, _maxLagMs))
+            if (!_followers.TryGetValue(replica, out var progress)
+                || progress.IsCaughtUp(_logEndOffset, nowMs, _maxLagMs))
             {
                 isr.Add(replica);
             }
@@ -256,25 +277,27 @@ public sealed class PartitionLeader
                 _noProposalBeforeMs = nowMs + BackoffAfterErrorMs;
                 break;
             default:
-                // The partition has changed or has another leader, and the committed metadata will show that. Until then the proposal stays in force,
-                // because it may have been committed.
+                // The partition has changed or has another leader, and the committed metadata will show that. Until
+                // then the proposal stays in force, because it may have been committed.
                 break;
         }
 
         return AdvanceHighWatermark();
     }
 
-    // A returning follower must hold all committed records and have reached the start of this leader epoch. Below that start, its fetch offset may
-    // cover records that this leader does not have.
+    // A returning follower must hold all committed records and have reached the start of this leader epoch. Below that
+    // start, its fetch offset may cover records that this leader does not have.
     private bool CanJoinIsr(int replica, FollowerProgress progress)
     {
         var hasRequiredRecords = progress.LogEndOffset >= HighWatermark && progress.LogEndOffset >= _epochStartOffset;
-        return hasRequiredRecords && progress.IsFetching(_logEndOffset, _nowMs, _maxLagMs) && IsEligible(replica, progress);
+        return hasRequiredRecords
+            && progress.IsFetching(_logEndOffset, _nowMs, _maxLagMs)
+            && IsEligible(replica, progress);
     }
 
     /// <summary>
-    /// Progress counts only for the broker's registered incarnation, and only if the replica's directory is online. A newer incarnation may still be
-    /// starting, and may not have the records of the earlier one.
+    /// Progress counts only for the broker's registered incarnation, and only if the replica's directory is online. A
+    /// newer incarnation may still be starting, and may not have the records of the earlier one.
     /// </summary>
     private bool IsEligible(int replica, FollowerProgress progress) =>
         _brokers.Registration(replica) is { Fenced: false, InControlledShutdown: false } broker
@@ -293,7 +316,8 @@ public sealed class PartitionLeader
 
     private void UpdateFollowers(PartitionRegistration registration)
     {
-        foreach (var removedReplica in _followers.Keys.Where(replica => !registration.Replicas.Contains(replica)).ToList())
+        foreach (var removedReplica in _followers.Keys.Where(replica => !registration.Replicas.Contains(replica))
+            .ToList())
         {
             _followers.Remove(removedReplica);
         }
@@ -311,9 +335,9 @@ public sealed class PartitionLeader
         Followers = [.. _followers];
     }
 
-    // Records that every in-sync replica holds are committed, unless the ISR is smaller than min.insync.replicas. Then nothing new is committed,
-    // so that all records that consumers have seen are on enough replicas (KIP-966). The high watermark never moves back, because consumers may
-    // already have read up to it.
+    // Records that every in-sync replica holds are committed, unless the ISR is smaller than min.insync.replicas. Then
+    // nothing new is committed, so that all records that consumers have seen are on enough replicas (KIP-966). The high
+    // watermark never moves back, because consumers may already have read up to it.
     private long AdvanceHighWatermark()
     {
         var minEndOffset = _ownOffset;

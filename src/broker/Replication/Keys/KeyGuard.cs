@@ -4,7 +4,10 @@ using static Milena.Replication.ReplicaActor;
 
 namespace Milena.Replication;
 
-/// <summary>What must still be true when a conditional append is written. Its sender has looked at the log below <paramref name="Since"/>.</summary>
+/// <summary>
+/// What must still be true when a conditional append is written. Its sender has looked at the log below
+/// <paramref name="Since"/>.
+/// </summary>
 /// <param name="AppendId">Null if the append has no id.</param>
 /// <param name="AnyVersion">Whether the key may get other records meanwhile, outside of transactions.</param>
 internal sealed record KeyCondition(KeyHash Key, KeyHash? AppendId, long Since, bool AnyVersion)
@@ -13,14 +16,21 @@ internal sealed record KeyCondition(KeyHash Key, KeyHash? AppendId, long Since, 
     public const ErrorCode Changed = KeyIndexes.Conflict;
 }
 
-/// <summary>Checks the conditions of appends in the replica's actor, where nothing can come between the check and the write.</summary>
+/// <summary>
+/// Checks the conditions of appends in the replica's actor, where nothing can come between the check and the write.
+/// </summary>
 internal sealed class KeyGuard(Replica replica)
 {
-    /// <summary>The keys of the appends that share the next write, which the index cannot know yet. Null until there is one.</summary>
+    /// <summary>
+    /// The keys of the appends that share the next write, which the index cannot know yet. Null until there is one.
+    /// </summary>
     private HashSet<KeyHash>? _unwrittenKeys;
     private bool _hasUnwrittenUnconditionalAppend;
 
-    /// <summary>Whether the append may join those that share the next write. If so, it counts as one of them until <see cref="OnWritten"/>.</summary>
+    /// <summary>
+    /// Whether the append may join those that share the next write. If so, it counts as one of them until
+    /// <see cref="OnWritten"/>.
+    /// </summary>
     public bool TryAdd(Append append)
     {
         if (append.Condition is not { } condition)

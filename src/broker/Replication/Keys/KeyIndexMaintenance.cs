@@ -4,7 +4,10 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Loads, advances and merges the key indexes of this broker's replicas in the background. Followers keep theirs current too.</summary>
+/// <summary>
+/// Loads, advances and merges the key indexes of this broker's replicas in the background. Followers keep theirs
+/// current too.
+/// </summary>
 /// <remarks>Without a topic that has an index, there is no timer and no thread.</remarks>
 internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : IDisposable
 {
@@ -21,7 +24,9 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     private readonly ConcurrentDictionary<Replica, Work> _replicas = new();
     private readonly DiskThreads _advanceThreads = new("key-index", max: 2);
 
-    /// <summary>Separate from the other threads: a merge can take many seconds, and flushes must not wait for it.</summary>
+    /// <summary>
+    /// Separate from the other threads: a merge can take many seconds, and flushes must not wait for it.
+    /// </summary>
     private readonly DiskThreads _mergeThreads = new("key-index-merge", max: 1);
     private readonly CancellationTokenSource _stopped = new();
     private readonly Lock _lock = new();
@@ -45,7 +50,9 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     }
 
     /// <summary>Starts to bring the index up to date, unless that is under way.</summary>
-    /// <returns>Completes when there is no more to do, with null, or with why the index cannot follow its log.</returns>
+    /// <returns>
+    /// Completes when there is no more to do, with null, or with why the index cannot follow its log.
+    /// </returns>
     public Task<string?> AdvanceAsync(Replica replica)
     {
         if (!_replicas.TryGetValue(replica, out var work))
@@ -67,7 +74,10 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     /// <summary>Called after a request has added entries, which can come faster than the timer.</summary>
     public void FlushIfDue(Replica replica, KeyIndex index)
     {
-        if (index.IsFlushDue(_flushEntries)) _ = AdvanceAsync(replica);
+        if (index.IsFlushDue(_flushEntries))
+        {
+            _ = AdvanceAsync(replica);
+        }
     }
 
     /// <summary>Waits for the running disk operations. Call it before the logs are closed.</summary>
@@ -140,7 +150,8 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
 
     private async Task<string?> AdvanceAndReportAsync(Replica replica, Work work)
     {
-        var failure = await RunCatchingFailureAsync(replica, () => CatchUpOrDeleteIndexAsync(replica, work)).ConfigureAwait(false);
+        var failure = await RunCatchingFailureAsync(replica, () => CatchUpOrDeleteIndexAsync(replica, work))
+            .ConfigureAwait(false);
         // Only the first failure is logged, because the timer repeats a failed attempt every second.
         if (failure is not null && work.Failure is null)
         {
@@ -183,13 +194,15 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             return false;
         }
 
-        var result = await TieredBatches.ReadAsync(replica, indexEnd, localStart, int.MaxValue, time).ConfigureAwait(false);
+        var result =
+            await TieredBatches.ReadAsync(replica, indexEnd, localStart, int.MaxValue, time).ConfigureAwait(false);
         if (result is not { } batches)
         {
             return false;
         }
 
-        await _advanceThreads.RunAsync(() => log.Keys.AddTiered(indexEnd, batches.Records.Span, emptyUntil: localStart)).ConfigureAwait(false);
+        await _advanceThreads.RunAsync(() => log.Keys.AddTiered(indexEnd, batches.Records.Span, emptyUntil: localStart))
+            .ConfigureAwait(false);
         return true;
     }
 
@@ -199,7 +212,10 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         lock (_lock)
         {
             // The actor changes the settings before it calls Track.
-            if (!replica.Log.Settings.KeyIndex) _replicas.TryRemove(replica, out _);
+            if (!replica.Log.Settings.KeyIndex)
+            {
+                _replicas.TryRemove(replica, out _);
+            }
         }
     }
 
@@ -217,8 +233,14 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
 
         async Task MergeAsync()
         {
-            var failure = await RunCatchingFailureAsync(replica, () => _mergeThreads.RunAsync(() => index.Merge(keepFrom, _stopped.Token))).ConfigureAwait(false);
-            if (failure is null) return;
+            var failure = await RunCatchingFailureAsync(
+                replica,
+                () => _mergeThreads.RunAsync(() => index.Merge(keepFrom, _stopped.Token))).ConfigureAwait(false);
+            if (failure is null)
+            {
+                return;
+            }
+
             // A merge that lacks disk space would fill the disk again and again.
             work.MergeFailedAt = time.GetTimestamp();
             ReplicationEvents.KeyIndexNotMerged(logger, replica.TopicPartition, failure);

@@ -7,21 +7,26 @@ namespace Milena.Replication;
 /// <summary>The outcome of a read or an append by key.</summary>
 /// <param name="Version">The key's version; also with <see cref="KeyIndexes.Conflict"/>.</param>
 /// <param name="NextVersion">Where a read continues; -1 if it is complete.</param>
-public readonly record struct KeyResult(ErrorCode Error, string? Message = null, long Version = KeyVersion.None, long NextVersion = -1);
+public readonly record struct KeyResult(
+    ErrorCode Error, string? Message = null, long Version = KeyVersion.None, long NextVersion = -1);
 
 /// <summary>A validated batch whose records all have one key.</summary>
 /// <param name="AppendId">Null if the batch has none.</param>
 /// <param name="IsIdNew">Whether the id was made for this append, so that only a retry can have it.</param>
-public sealed record KeyAppend(Memory<byte> Batch, int RecordCount, KeyHash Key, KeyHash? AppendId, bool IsIdNew, long ExpectedVersion);
+public sealed record KeyAppend(
+    Memory<byte> Batch, int RecordCount, KeyHash Key, KeyHash? AppendId, bool IsIdNew, long ExpectedVersion);
 
 /// <summary>Takes one record of a read by key.</summary>
 /// <returns>Whether more records are wanted.</returns>
 public delegate bool KeyRecordSink(in RecordBatchHeader header, in RecordView record);
 
-/// <summary>Reads and conditional appends by key, on the partitions that this broker leads. Both are linearizable.</summary>
+/// <summary>
+/// Reads and conditional appends by key, on the partitions that this broker leads. Both are linearizable.
+/// </summary>
 /// <remarks>
-/// An append looks its key up here, where it may wait for a disk. The actor then only checks in memory that nothing has changed since
-/// (<see cref="KeyGuard"/>). A response that no commit confirms needs the <see cref="ILeaderLease"/>, because another broker may lead by now.
+/// An append looks its key up here, where it may wait for a disk. The actor then only checks in memory that nothing has
+/// changed since (<see cref="KeyGuard"/>). A response that no commit confirms needs the <see cref="ILeaderLease"/>,
+/// because another broker may lead by now.
 /// </remarks>
 public sealed class KeyRequests
 {
@@ -71,9 +76,14 @@ public sealed class KeyRequests
                 }
 
                 var completion = new AppendCompletion();
-                var condition = new KeyCondition(append.Key, append.AppendId, end, append.ExpectedVersion == KeyVersion.Any);
+                var condition =
+                    new KeyCondition(append.Key, append.AppendId, end, append.ExpectedVersion == KeyVersion.Any);
                 replica.Actor.Tell(
-                    new ReplicaActor.Append(append.Batch, Acks: -1, completion, timeoutMs, epoch) { Condition = condition }, ActorRefs.NoSender);
+                    new ReplicaActor.Append(append.Batch, Acks: -1, completion, timeoutMs, epoch)
+                    {
+                        Condition = condition,
+                    },
+                    ActorRefs.NoSender);
                 var outcome = await completion.Task;
                 if (outcome.Error == ErrorCode.None)
                 {
@@ -83,7 +93,8 @@ public sealed class KeyRequests
                 if (outcome.MayBeWritten)
                 {
                     return new KeyResult(
-                        ErrorCode.NotEnoughReplicasAfterAppend, $"The append may be stored, and be committed later ({outcome.Error}).");
+                        ErrorCode.NotEnoughReplicasAfterAppend,
+                        $"The append may be stored, and be committed later ({outcome.Error}).");
                 }
 
                 if (outcome.Error != KeyCondition.Changed)
@@ -105,7 +116,9 @@ public sealed class KeyRequests
         }
     }
 
-    /// <summary>Passes the committed records of a key to a sink, ascending. With an error, they must be discarded.</summary>
+    /// <summary>
+    /// Passes the committed records of a key to a sink, ascending. With an error, they must be discarded.
+    /// </summary>
     /// <param name="fromVersion">The lowest offset, or <see cref="Latest"/>.</param>
     /// <param name="sink">Null to read only the version.</param>
     public async ValueTask<KeyResult> ReadAsync(Replica replica, KeyHash key, long fromVersion, KeyRecordSink? sink)
@@ -127,8 +140,10 @@ public sealed class KeyRequests
                 highWatermark = committedEnd;
             }
 
-            // Records behind an open transaction of another key are returned, so that a writer can read what it has appended.
-            var visibleEnd = view.FindTransactional(log.LastStableOffset(highWatermark), highWatermark) ?? highWatermark;
+            // Records behind an open transaction of another key are returned, so that a writer can read what it has
+            // appended.
+            var visibleEnd = view.FindTransactional(log.LastStableOffset(highWatermark), highWatermark)
+                ?? highWatermark;
             var latest = await view.FindLatestAsync(visibleEnd);
             var nextVersion = NoNextVersion;
             if (latest is null)
@@ -149,7 +164,10 @@ public sealed class KeyRequests
         }
     }
 
-    /// <summary>No record from here on has been acknowledged. A new leader's high watermark may lag behind that of its predecessor.</summary>
+    /// <summary>
+    /// No record from here on has been acknowledged. A new leader's high watermark may lag behind that of its
+    /// predecessor.
+    /// </summary>
     private static long GetMaxCommittedEnd(Log log)
     {
         var highWatermark = log.HighWatermark;
@@ -166,7 +184,8 @@ public sealed class KeyRequests
     };
 
     /// <returns>The version at which to continue; -1 after the last record.</returns>
-    private async ValueTask<long> SendRecordsToSinkAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
+    private async ValueTask<long> SendRecordsToSinkAsync(
+        KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
     {
         var end = last.Offset + 1;
         var entriesRead = 0;
@@ -197,7 +216,8 @@ public sealed class KeyRequests
     }
 
     /// <returns>Null if the batch is to be appended, as far as the log below <paramref name="end"/> shows.</returns>
-    private async ValueTask<KeyResult?> FindConflictOrDuplicateAsync(Replica replica, Log log, int epoch, KeyAppend append, long start, long end)
+    private async ValueTask<KeyResult?> FindConflictOrDuplicateAsync(
+        Replica replica, Log log, int epoch, KeyAppend append, long start, long end)
     {
         using var view = new KeyView(replica, log, append.Key, start, _time);
         long? unstableOffset = null;
@@ -233,7 +253,8 @@ public sealed class KeyRequests
         if (firstAttempt is null && unstableOffset is not null)
         {
             return new KeyResult(
-                ErrorCode.ConcurrentTransactions, $"The key has a record at offset {unstableOffset} in a transaction that is not stable yet.");
+                ErrorCode.ConcurrentTransactions,
+                $"The key has a record at offset {unstableOffset} in a transaction that is not stable yet.");
         }
 
         version = firstAttempt?.Offset ?? version;
@@ -251,7 +272,9 @@ public sealed class KeyRequests
         return new KeyResult(error, Version: version);
     }
 
-    /// <returns>The partition's first offset, and how far its log is indexed: at least up to <paramref name="requiredEnd"/>.</returns>
+    /// <returns>
+    /// The partition's first offset, and how far its log is indexed: at least up to <paramref name="requiredEnd"/>.
+    /// </returns>
     private async ValueTask<(long Start, long End)> CatchUpIndexAsync(Replica replica, Log log, long requiredEnd)
     {
         string? failure = null;
@@ -271,7 +294,11 @@ public sealed class KeyRequests
             var advancing = _maintenance.AdvanceAsync(replica);
             await ((Task)advancing).WaitAsync(MaxWait, _time).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            if (!advancing.IsCompleted) break;
+            if (!advancing.IsCompleted)
+            {
+                break;
+            }
+
             failure = await advancing;
         }
         throw KeyView.CreateNotIndexedError(replica, failure);
@@ -280,14 +307,25 @@ public sealed class KeyRequests
     private ValueTask WaitForCommitAsync(Replica replica, int epoch, long end) =>
         WaitForConditionAsync(replica, epoch, () => replica.HighWatermark >= end);
 
-    /// <summary>Waits until no later leader can move the log start back: it gives a key without records its version.</summary>
-    /// <remarks>A tiered partition needs no wait, because all its replicas share the start of the tiered storage.</remarks>
+    /// <summary>
+    /// Waits until no later leader can move the log start back: it gives a key without records its version.
+    /// </summary>
+    /// <remarks>
+    /// A tiered partition needs no wait, because all its replicas share the start of the tiered storage.
+    /// </remarks>
     private ValueTask WaitForReplicatedLogStartAsync(Replica replica, int epoch, long start) =>
-        WaitForConditionAsync(replica, epoch, () => start == 0 || replica.Log.Settings.RemoteStorageEnable || _lease.IsDeletedEverywhere(replica, start));
+        WaitForConditionAsync(
+            replica,
+            epoch,
+            () => start == 0 || replica.Log.Settings.RemoteStorageEnable || _lease.IsDeletedEverywhere(replica, start));
 
     private async ValueTask WaitForConditionAsync(Replica replica, int epoch, Func<bool> condition)
     {
-        if (condition()) return;
+        if (condition())
+        {
+            return;
+        }
+
         using var timeout = new CancellationTokenSource(MaxWait, _time);
         try
         {
@@ -298,7 +336,8 @@ public sealed class KeyRequests
         }
         catch (OperationCanceledException)
         {
-            throw new KeyRequestException(ErrorCode.OffsetNotAvailable, "The key's version waits for slow or missing replicas.");
+            throw new KeyRequestException(
+                ErrorCode.OffsetNotAvailable, "The key's version waits for slow or missing replicas.");
         }
     }
 

@@ -11,7 +11,10 @@ internal sealed class KeyRequestException(ErrorCode error, string? message = nul
     public string? Detail { get; } = message;
 }
 
-/// <summary>One key of a leader's log below some offset: its entries in the index, and which of them stand for committed records.</summary>
+/// <summary>
+/// One key of a leader's log below some offset: its entries in the index, and which of them stand for committed
+/// records.
+/// </summary>
 /// <remarks>Serves one request. Its methods throw <see cref="KeyRequestException"/>, and what the log throws.</remarks>
 /// <param name="start">The partition's first offset.</param>
 internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start, TimeProvider time) : IDisposable
@@ -23,7 +26,9 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     private RecordBatchHeader? _header;
     private bool _isAborted;
 
-    /// <summary>Where the current record begins among those of the batch, and its offset. Reading goes on from there.</summary>
+    /// <summary>
+    /// Where the current record begins among those of the batch, and its offset. Reading goes on from there.
+    /// </summary>
     private (int Position, long Offset) _cursor;
 
     public long Start => start;
@@ -34,7 +39,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     /// <summary>The header of the batch that <see cref="MoveToAsync"/> has read.</summary>
     public RecordBatchHeader Header => _header!.Value;
 
-    private ReadOnlySpan<byte> Records => _decompressedRecords is null ? _batch!.Span[RecordBatchHeader.Size..] : _decompressedRecords.Span;
+    private ReadOnlySpan<byte> Records =>
+        _decompressedRecords is null ? _batch!.Span[RecordBatchHeader.Size..] : _decompressedRecords.Span;
 
     public static KeyRequestException CreateNotIndexedError(Replica replica, string? failure = null)
     {
@@ -82,7 +88,9 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         }
     }
 
-    /// <summary>The offset of the key's first record in a range that belongs to a transaction; null if there is none.</summary>
+    /// <summary>
+    /// The offset of the key's first record in a range that belongs to a transaction; null if there is none.
+    /// </summary>
     public long? FindTransactional(long from, long below)
     {
         if (from >= below)
@@ -114,7 +122,9 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         return Math.Max(from, last?.Offset ?? 0);
     }
 
-    /// <summary>The key's last entry that is not aborted. All of its transactions below the offset must have ended.</summary>
+    /// <summary>
+    /// The key's last entry that is not aborted. All of its transactions below the offset must have ended.
+    /// </summary>
     public async ValueTask<KeyEntry?> FindLatestAsync(long below)
     {
         var last = FindLast(hash, below);
@@ -156,7 +166,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         }
 
         await MoveToAsync(retainedEntry);
-        var hasSameId = TryRead(retainedEntry, out var record) && hash.WithAppendId(KeyBatches.AppendIdOf(record)) == id;
+        var hasSameId = TryRead(retainedEntry, out var record)
+            && hash.WithAppendId(KeyBatches.AppendIdOf(record)) == id;
         return hasSameId ? retainedEntry : null;
     }
 
@@ -167,7 +178,9 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         return isLoaded ? ValueTask.CompletedTask : LoadBatchAsync(entry);
     }
 
-    /// <summary>Finds an entry's record, after <see cref="MoveToAsync"/>. False if it is aborted, or no longer in the log.</summary>
+    /// <summary>
+    /// Finds an entry's record, after <see cref="MoveToAsync"/>. False if it is aborted, or no longer in the log.
+    /// </summary>
     public bool TryRead(KeyEntry entry, out RecordView record)
     {
         record = default;
@@ -206,7 +219,9 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     }
 
     private static bool ContainsBatch(in AbortedTransaction aborted, in RecordBatchHeader header) =>
-        aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.LastOffset && header.LastOffset <= aborted.LastOffset;
+        aborted.ProducerId == header.ProducerId
+        && aborted.FirstOffset <= header.LastOffset
+        && header.LastOffset <= aborted.LastOffset;
 
     private async ValueTask LoadBatchAsync(KeyEntry entry)
     {
@@ -230,7 +245,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
 
             var tiered = await TieredBatches.ReadAsync(replica, entry.Offset, localStart, maxBytes: 0, time)
                 ?? throw new KeyRequestException(
-                    ErrorCode.OffsetNotAvailable, $"Tiered storage has not returned offset {entry.Offset} of {replica.TopicPartition} yet.");
+                    ErrorCode.OffsetNotAvailable,
+                    $"Tiered storage has not returned offset {entry.Offset} of {replica.TopicPartition} yet.");
             _batch.Append(tiered.Records.Span);
             aborted = tiered.Aborted;
         }

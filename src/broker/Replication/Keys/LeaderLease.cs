@@ -1,6 +1,8 @@
 namespace Milena.Replication;
 
-/// <summary>Keeps a former leader from showing a key's old version after its successor has acknowledged a newer one.</summary>
+/// <summary>
+/// Keeps a former leader from showing a key's old version after its successor has acknowledged a newer one.
+/// </summary>
 internal interface ILeaderLease
 {
     /// <summary>Whether the replica may respond without a commit that would prove it is still the leader.</summary>
@@ -17,7 +19,8 @@ internal interface ILeaderLease
 internal sealed class LeaderLease(ReplicaMetadata metadata, ControllerContact contact, TimeProvider time) : ILeaderLease
 {
     public bool MayRespond(Replica replica, int epoch) =>
-        contact.IsCurrent(appliedEnd: metadata.Current.Offset + 1) && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
+        contact.IsCurrent(appliedEnd: metadata.Current.Offset + 1)
+        && metadata.RegistrationOf(replica.Id)?.LeaderEpoch == epoch;
 
     /// <summary>Whether the lease of the replica's predecessor is over.</summary>
     public bool MayAppend(Replica replica)

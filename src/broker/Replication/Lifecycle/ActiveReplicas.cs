@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace Milena.Replication;
 
-/// <summary>The replicas that have changed since the last check for due flushes, so that the check never visits idle ones.</summary>
+/// <summary>
+/// The replicas that have changed since the last check for due flushes, so that the check never visits idle ones.
+/// </summary>
 /// <remarks>Any thread may add; one takes. A replica is queued at most once.</remarks>
 internal sealed class ActiveReplicas
 {
@@ -11,7 +13,10 @@ internal sealed class ActiveReplicas
     public void Add(Replica replica)
     {
         var wasActive = replica.ExchangeActive(true);
-        if (!wasActive) _queue.Enqueue(replica);
+        if (!wasActive)
+        {
+            _queue.Enqueue(replica);
+        }
     }
 
     /// <summary>Replicas that are added meanwhile stay for the next call.</summary>

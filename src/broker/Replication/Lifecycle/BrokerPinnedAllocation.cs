@@ -6,29 +6,37 @@ using Akka.Cluster.Sharding;
 namespace Milena.Replication;
 
 /// <summary>
-/// Places each shard on the broker with the shard's id. Shards do not move when a broker is down: leadership moves, replicas do not.
+/// Places each shard on the broker with the shard's id. Shards do not move when a broker is down: leadership moves,
+/// replicas do not.
 /// </summary>
 /// <param name="brokerAddress">The Akka address of a broker; null while the broker is unknown or down.</param>
-public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> brokerAddress) : IShardAllocationStrategy
+public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> brokerAddress)
+    : IShardAllocationStrategy
 {
     public Task<IActorRef> AllocateShard(
-        IActorRef requester, string shardId, IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations)
+        IActorRef requester,
+        string shardId,
+        IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations)
     {
         IActorRef? region = null;
         if (FindPinnedAddress(shardId) is { } pinnedAddress)
         {
-            region = currentShardAllocations.Keys.FirstOrDefault(candidate => GetRegionAddress(candidate) == pinnedAddress);
+            region = currentShardAllocations.Keys.FirstOrDefault(
+                candidate => GetRegionAddress(candidate) == pinnedAddress);
         }
 
-        // Returning Nobody leaves the shard unallocated and its messages buffered; the region asks again until the broker is there. A failed task
-        // would do the same, but would log an error whenever a node asks just before the shard coordinator knows it.
+        // Returning Nobody leaves the shard unallocated and its messages buffered; the region asks again until the
+        // broker is there. A failed task would do the same, but would log an error whenever a node asks just before the
+        // shard coordinator knows it.
         return Task.FromResult(region ?? ActorRefs.Nobody);
     }
 
     public Task<IImmutableSet<string>> Rebalance(
-        IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations, IImmutableSet<string> rebalanceInProgress)
+        IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations,
+        IImmutableSet<string> rebalanceInProgress)
     {
-        // Consider only regions that are up: rebalancing a dead region's shard can stall the coordinator for the hand-off timeout.
+        // Consider only regions that are up: rebalancing a dead region's shard can stall the coordinator for the
+        // hand-off timeout.
         var misplaced =
             from allocation in currentShardAllocations
             where IsUp(GetRegionAddress(allocation.Key))
@@ -39,13 +47,16 @@ public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> 
     }
 
     private bool ShouldMoveShard(string shardId, IActorRef region) =>
-        FindPinnedAddress(shardId) is { } pinnedAddress && pinnedAddress != GetRegionAddress(region) && IsUp(pinnedAddress);
+        FindPinnedAddress(shardId) is { } pinnedAddress
+        && pinnedAddress != GetRegionAddress(region)
+        && IsUp(pinnedAddress);
 
     private Address? FindPinnedAddress(string shardId) =>
         int.TryParse(shardId, out var brokerId) ? brokerAddress(brokerId) : null;
 
     // The coordinator's own region has an address without a host.
-    private Address GetRegionAddress(IActorRef region) => region.Path.Address.HasLocalScope ? cluster.SelfAddress : region.Path.Address;
+    private Address GetRegionAddress(IActorRef region) =>
+        region.Path.Address.HasLocalScope ? cluster.SelfAddress : region.Path.Address;
 
     private bool IsUp(Address address) =>
         cluster.State.Members.Any(member => member.Address == address && member.Status == MemberStatus.Up)

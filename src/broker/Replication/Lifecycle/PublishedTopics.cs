@@ -3,10 +3,15 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>The metadata that a topic's replicas get: the replicas and leader of each partition, and the topic's settings.</summary>
-public sealed record PublishedTopic(TopicImage Topic, LogSettings Settings, int MinInSyncReplicas, MirrorRole? Mirror = null);
+/// <summary>
+/// The metadata that a topic's replicas get: the replicas and leader of each partition, and the topic's settings.
+/// </summary>
+public sealed record PublishedTopic(
+    TopicImage Topic, LogSettings Settings, int MinInSyncReplicas, MirrorRole? Mirror = null);
 
-/// <summary>The metadata last sent to each topic's replicas, so that a change is sent only to the replicas that it affects.</summary>
+/// <summary>
+/// The metadata last sent to each topic's replicas, so that a change is sent only to the replicas that it affects.
+/// </summary>
 /// <remarks>Not thread-safe: it belongs to one actor.</remarks>
 public sealed class PublishedTopics
 {
@@ -29,7 +34,10 @@ public sealed class PublishedTopics
         }
 
         // Comparing references is enough, because images share unchanged registrations.
-        return [.. indexes.Where(index => !ReferenceEquals(previous.Topic.Find(index), published.Topic.Partitions[index]))];
+        return
+        [
+            .. indexes.Where(index => !ReferenceEquals(previous.Topic.Find(index), published.Topic.Partitions[index])),
+        ];
     }
 
     public void Forget(Guid topic) => _topics.Remove(topic);

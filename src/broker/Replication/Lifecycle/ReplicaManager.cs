@@ -8,11 +8,13 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Starts and retires the replicas that the committed metadata assigns to this broker, and sends them their roles.</summary>
+/// <summary>
+/// Starts and retires the replicas that the committed metadata assigns to this broker, and sends them their roles.
+/// </summary>
 /// <remarks>
-/// Each fact about a replica is kept in one place: the role that the metadata assigns in <see cref="PublishedTopics"/>, its start-up stage in
-/// <see cref="ReplicaStartQueue"/>, its current role in <see cref="ReplicaDirectory"/>. Leader changes pass through this mailbox, so no
-/// handler may wait for a disk.
+/// Each fact about a replica is kept in one place: the role that the metadata assigns in <see cref="PublishedTopics"/>,
+/// its start-up stage in <see cref="ReplicaStartQueue"/>, its current role in <see cref="ReplicaDirectory"/>. Leader
+/// changes pass through this mailbox, so no handler may wait for a disk.
 /// </remarks>
 public sealed class ReplicaManager : ReceiveActor, IWithTimers
 {
@@ -22,7 +24,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// <summary>A replica has taken a role, or has lost its role.</summary>
     private sealed record RoleChanged(ReplicaId Id, bool HasRole) : INoSerializationVerificationNeeded;
 
-    /// <summary>The log of a starting replica was created. If that failed, the replica's actor will report the error.</summary>
+    /// <summary>
+    /// The log of a starting replica was created. If that failed, the replica's actor will report the error.
+    /// </summary>
     /// <param name="IsPostponed">A shortage has kept the log from opening.</param>
     private sealed record LogPrepared(ReplicaId Id, bool IsPostponed) : INoSerializationVerificationNeeded;
 
@@ -54,8 +58,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private readonly ReplicaStartQueue _startQueue;
 
     /// <summary>
-    /// The partitions whose replica is being retired here and whose folder is not deleted yet. A replica of a later topic with the same name waits
-    /// until the folder is gone.
+    /// The partitions whose replica is being retired here and whose folder is not deleted yet. A replica of a later
+    /// topic with the same name waits until the folder is gone.
     /// </summary>
     private readonly HashSet<TopicPartition> _deleting = [];
 
@@ -125,7 +129,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             }
         }
 
-        foreach (var id in change.ChangedTopics.Union(GetReconfiguredTopics(change)).Union(TrackMirrorRoleChanges(change.Image)))
+        foreach (var id in change.ChangedTopics.Union(GetReconfiguredTopics(change))
+            .Union(TrackMirrorRoleChanges(change.Image)))
         {
             if (change.Image.FindTopic(id) is { } topic)
             {
@@ -134,7 +139,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
     }
 
-    /// <summary>The topics whose settings may have changed: a broker's settings are the defaults of all topics.</summary>
+    /// <summary>
+    /// The topics whose settings may have changed: a broker's settings are the defaults of all topics.
+    /// </summary>
     private static IEnumerable<Guid> GetReconfiguredTopics(ImageChange change)
     {
         var hasBrokerConfigChanged = change.ChangedConfigs
@@ -151,7 +158,10 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             .Select(topic => topic.Id);
     }
 
-    /// <summary>The topics whose role in a mirror has changed since the last image. The cluster's first mirror affects all topics.</summary>
+    /// <summary>
+    /// The topics whose role in a mirror has changed since the last image. The cluster's first mirror affects all
+    /// topics.
+    /// </summary>
     private List<Guid> TrackMirrorRoleChanges(MetadataImage image)
     {
         var previous = _previousImage ?? image;
@@ -190,7 +200,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
     }
 
-    private bool IsPlacedHere(TopicImage topic, int index) => topic.Find(index)?.Replicas.Contains(_host.BrokerId) == true;
+    private bool IsPlacedHere(TopicImage topic, int index) =>
+        topic.Find(index)?.Replicas.Contains(_host.BrokerId) == true;
 
     /// <summary>Sends a running replica its role, or starts the replica.</summary>
     private void AssignRoleOrStartReplica(PublishedTopic published, int index)
@@ -203,7 +214,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
 
         var role = new ReplicaActor.Assign(
-            published.Topic.Partitions[index], _host.Metadata.ForPartition(published.Settings, partition), published.MinInSyncReplicas,
+            published.Topic.Partitions[index],
+            _host.Metadata.ForPartition(published.Settings, partition),
+            published.MinInSyncReplicas,
             published.Mirror);
         if (_startQueue.Find(id) is { } start)
         {
@@ -262,8 +275,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             return;
         }
 
-        // Send the role even if the replica was withdrawn meanwhile. Akka may have restarted its actor after an error, without a role, and only
-        // an actor with a role can be found here and retired.
+        // Send the role even if the replica was withdrawn meanwhile. Akka may have restarted its actor after an error,
+        // without a role, and only an actor with a role can be found here and retired.
         start.Stage = StartStage.HasRole;
         SendRole(start);
     }
@@ -276,7 +289,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
         else
         {
-            // The next reminder sends the role again. Sending it at once would loop without a pause if the actor stops on every message.
+            // The next reminder sends the role again. Sending it at once would loop without a pause if the actor stops
+            // on every message.
             _needsRoleResend = true;
         }
 
@@ -296,7 +310,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Called when a starting replica has got a role or has failed to start. Deletes the replica if it no longer belongs on this broker.
+    /// Called when a starting replica has got a role or has failed to start. Deletes the replica if it no longer
+    /// belongs on this broker.
     /// </summary>
     private void FinishStart(ReplicaId id)
     {
@@ -328,7 +343,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Sends the role again to all replicas that have none: their actors stopped unexpectedly or could not start, or a message was lost.
+    /// Sends the role again to all replicas that have none: their actors stopped unexpectedly or could not start, or a
+    /// message was lost.
     /// </summary>
     private void ResendRoles()
     {
@@ -354,7 +370,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Retires the logs of topics that were deleted between loading the logs and this actor's first image. No later change reports them.
+    /// Retires the logs of topics that were deleted between loading the logs and this actor's first image. No later
+    /// change reports them.
     /// </summary>
     private void RetireTopicsDeletedWhileLoading(MetadataImage image)
     {
@@ -368,9 +385,13 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
     }
 
-    private void RetireReplica(TopicImage topic, int index) => RetireReplica(new ReplicaId(topic.Id, index, _host.BrokerId), new TopicPartition(topic.Name, index));
+    private void RetireReplica(TopicImage topic, int index) =>
+        RetireReplica(new ReplicaId(topic.Id, index, _host.BrokerId), new TopicPartition(topic.Name, index));
 
-    /// <summary>Retires a replica that no longer belongs on this broker, and deletes its records. Does nothing if the replica is not here.</summary>
+    /// <summary>
+    /// Retires a replica that no longer belongs on this broker, and deletes its records. Does nothing if the replica is
+    /// not here.
+    /// </summary>
     private void RetireReplica(ReplicaId id, TopicPartition partition)
     {
         if (_startQueue.Find(id) is { Stage: not StartStage.Waits } start)
@@ -381,7 +402,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
 
         _startQueue.End(id);
-        var isHere = _host.Directory.Find(id.TopicId, id.Partition) is not null || _host.LogDirectories.Find(partition, id.TopicId) is not null;
+        var isHere = _host.Directory.Find(id.TopicId, id.Partition) is not null
+            || _host.LogDirectories.Find(partition, id.TopicId) is not null;
         if (isHere)
         {
             DeleteReplicaOnce(id, partition);

@@ -4,7 +4,10 @@ using Akka.Cluster.Sharding;
 
 namespace Milena.Replication;
 
-/// <summary>Replica actors as sharded entities: shard = broker id, entity = replica, placed where the metadata says and nowhere else.</summary>
+/// <summary>
+/// Replica actors as sharded entities: shard = broker id, entity = replica, placed where the metadata says and nowhere
+/// else.
+/// </summary>
 public static class ReplicaSharding
 {
     public const string TypeName = "replica";

@@ -27,7 +27,9 @@ internal sealed class ReplicaStart(ReplicaId id, TopicPartition partition, Repli
 
     public StartStage Stage { get; set; }
 
-    /// <summary>The replica was reassigned or its topic deleted meanwhile. It is retired as soon as it has a role.</summary>
+    /// <summary>
+    /// The replica was reassigned or its topic deleted meanwhile. It is retired as soon as it has a role.
+    /// </summary>
     public bool IsWithdrawn { get; set; }
 
     /// <summary>When it left <see cref="StartStage.Waits"/>.</summary>
@@ -35,12 +37,14 @@ internal sealed class ReplicaStart(ReplicaId id, TopicPartition partition, Repli
 }
 
 /// <summary>
-/// The replicas that have no role yet. Only a few start at a time, because each opens a log and takes its role on threads that the rest
-/// of the node needs too.
+/// The replicas that have no role yet. Only a few start at a time, because each opens a log and takes its role on
+/// threads that the rest of the node needs too.
 /// </summary>
 /// <remarks>Not thread-safe: it belongs to one actor.</remarks>
 /// <param name="max">How many replicas may start at once.</param>
-/// <param name="timeout">After this time a replica no longer blocks others from starting, because its log may never open.</param>
+/// <param name="timeout">
+/// After this time a replica no longer blocks others from starting, because its log may never open.
+/// </param>
 internal sealed class ReplicaStartQueue(int max, TimeSpan timeout, TimeProvider time)
 {
     private readonly Dictionary<ReplicaId, ReplicaStart> _startsById = [];

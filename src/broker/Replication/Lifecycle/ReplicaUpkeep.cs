@@ -4,10 +4,12 @@ using Milena.Settings;
 
 namespace Milena.Replication;
 
-/// <summary>The periodic work on this broker's replicas: flushes, checkpoints, retention, and checks of followers.</summary>
+/// <summary>
+/// The periodic work on this broker's replicas: flushes, checkpoints, retention, and checks of followers.
+/// </summary>
 /// <remarks>
-/// It is a separate actor, so that metadata changes do not wait while thousands of replicas are checked. It only decides what is due: the replicas do
-/// the work in their own mailboxes, and blocking disk work runs on disk threads.
+/// It is a separate actor, so that metadata changes do not wait while thousands of replicas are checked. It only
+/// decides what is due: the replicas do the work in their own mailboxes, and blocking disk work runs on disk threads.
 /// </remarks>
 internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 {
@@ -62,7 +64,8 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 
     public ITimerScheduler? Timers { get; set; }
 
-    public static Props Props(ReplicaHost host, StaticSettings settings) => Akka.Actor.Props.Create(() => new ReplicaUpkeep(host, settings));
+    public static Props Props(ReplicaHost host, StaticSettings settings) =>
+        Akka.Actor.Props.Create(() => new ReplicaUpkeep(host, settings));
 
     protected override void PostStop()
     {
@@ -71,7 +74,8 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// If the interval is not positive, the message is sent once, at the start. Kafka accepts any number for these settings and does the same.
+    /// If the interval is not positive, the message is sent once, at the start. Kafka accepts any number for these
+    /// settings and does the same.
     /// </summary>
     private void SchedulePeriodically(object message, TimeSpan interval)
     {
@@ -130,13 +134,16 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 
     private void OnIsrCheckDue()
     {
-        foreach (var replica in _host.Directory.All.Where(replica => replica.Leadership.IsLeader && !IsFullyReplicated(replica)))
+        foreach (var replica in _host.Directory.All.Where(
+            replica => replica.Leadership.IsLeader && !IsFullyReplicated(replica)))
         {
             RequestIsrCheck(replica);
         }
     }
 
-    /// <summary>Whether all replicas are in sync and have all records, so that time alone cannot change the ISR.</summary>
+    /// <summary>
+    /// Whether all replicas are in sync and have all records, so that time alone cannot change the ISR.
+    /// </summary>
     private bool IsFullyReplicated(Replica replica)
     {
         var partition = _host.Metadata.RegistrationOf(replica.Id);
@@ -156,11 +163,17 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         var anySilent = _host.Followers.AnySilent(id => _host.BrokerOf(id) is { Fenced: false });
         if (_host.Contact.IsLost)
         {
-            foreach (var replica in _host.Directory.All) RequestIsrCheck(replica);
+            foreach (var replica in _host.Directory.All)
+            {
+                RequestIsrCheck(replica);
+            }
         }
         else if (anySilent)
         {
-            foreach (var replica in FindLeadersWithSilentFollower()) RequestIsrCheck(replica);
+            foreach (var replica in FindLeadersWithSilentFollower())
+            {
+                RequestIsrCheck(replica);
+            }
         }
     }
 
@@ -177,7 +190,8 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = topic.Partitions[index];
-                var isAffected = partition.Leader == _host.BrokerId && partition.Isr.AsSpan().ContainsAny(silentBrokers);
+                var isAffected = partition.Leader == _host.BrokerId
+                    && partition.Isr.AsSpan().ContainsAny(silentBrokers);
                 if (isAffected && _host.Directory.Find(topic.Id, index) is { } replica)
                 {
                     yield return replica;
@@ -195,16 +209,18 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 
         _host.Logs.FinishRemovals();
         _isMeasuringSpace = true;
-        _host.LogDirectories.RunAsync(_host.DiskSpace.Measure).PipeTo(Self, success: () => new SpaceMeasured(), failure: error =>
-        {
-            _logger.Error(error, "The free disk space cannot be measured");
-            return new SpaceMeasured();
-        });
+        _host.LogDirectories.RunAsync(_host.DiskSpace.Measure).PipeTo(
+            Self, success: () => new SpaceMeasured(), failure: error =>
+            {
+                _logger.Error(error, "The free disk space cannot be measured");
+                return new SpaceMeasured();
+            });
     }
 
     private void OnRetentionDue()
     {
-        foreach (var replica in _host.Directory.All.Where(replica => replica.Log.LogEndOffset > 0 || replica.WaitsForDiskSpace))
+        foreach (var replica in _host.Directory.All.Where(
+            replica => replica.Log.LogEndOffset > 0 || replica.WaitsForDiskSpace))
         {
             replica.Actor.Tell(ReplicaActor.ApplyRetention.Instance, ActorRefs.NoSender);
         }

@@ -3,10 +3,13 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Flushes the logs of one log directory. A sync can take very long, and must not block an actor or a pool thread.</summary>
+/// <summary>
+/// Flushes the logs of one log directory. A sync can take very long, and must not block an actor or a pool thread.
+/// </summary>
 /// <remarks>
-/// Appends go on during a flush, and the next flush covers all of them with one sync (group commit). Flushes that producers wait for have several
-/// threads, because a disk syncs several files almost as fast as one, and never queue behind the flush of a whole segment. Thread-safe.
+/// Appends go on during a flush, and the next flush covers all of them with one sync (group commit). Flushes that
+/// producers wait for have several threads, because a disk syncs several files almost as fast as one, and never queue
+/// behind the flush of a whole segment. Thread-safe.
 /// </remarks>
 internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
 {
@@ -14,8 +17,10 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
-    private readonly FlushQueue _recordFlushes = new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords(), shortages);
-    private readonly FlushQueue _fullFlushes = new(new DiskThreads("milena.flush", max: 1), log => log.Flush(), shortages);
+    private readonly FlushQueue _recordFlushes =
+        new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords(), shortages);
+    private readonly FlushQueue _fullFlushes =
+        new(new DiskThreads("milena.flush", max: 1), log => log.Flush(), shortages);
 
     /// <summary>Queues <see cref="Log.FlushRecords"/>.</summary>
     /// <returns><inheritdoc cref="FlushAsync" path="/returns"/></returns>
@@ -73,7 +78,8 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
                 }
                 catch (Exception e) when (e is LogIOException or ObjectDisposedException)
                 {
-                    // A failed log has reported to the error sink, and is never flushed again. A closed log was flushed by the close.
+                    // A failed log has reported to the error sink, and is never flushed again. A closed log was flushed
+                    // by the close.
                     return;
                 }
 

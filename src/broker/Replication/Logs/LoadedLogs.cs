@@ -7,7 +7,8 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// Opens the logs of a broker's directories at the start, and removes from use those that the committed metadata does not assign to it.
+/// Opens the logs of a broker's directories at the start, and removes from use those that the committed metadata does
+/// not assign to it.
 /// </summary>
 internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories directories, ILogger logger)
 {
@@ -15,7 +16,9 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
 
     /// <summary>Opens every log of every directory, several at a time.</summary>
     /// <param name="threads">Threads per directory (<c>num.recovery.threads.per.data.dir</c>).</param>
-    /// <returns>The replicas that belong here and have no log, each with the end offset that its log is known to have had, or 0.</returns>
+    /// <returns>
+    /// The replicas that belong here and have no log, each with the end offset that its log is known to have had, or 0.
+    /// </returns>
     public Dictionary<ReplicaId, long> Load(int threads)
     {
         Parallel.ForEach(directories.All, directory => LoadDirectory(directory, threads));
@@ -43,7 +46,10 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         }
     }
 
-    /// <summary>A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other disks.</summary>
+    /// <summary>
+    /// A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other
+    /// disks.
+    /// </summary>
     private bool MustPostponeStart(LogIOException error) => Shortages.Classify(error) switch
     {
         Shortage.None => false,
@@ -59,27 +65,32 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = new TopicPartition(topic.Name, index);
-                if (!topic.Partitions[index].Replicas.Contains(metadata.BrokerId) || directories.Holding(partition) is not null)
+                if (!topic.Partitions[index].Replicas.Contains(metadata.BrokerId)
+                    || directories.Holding(partition) is not null)
                 {
                     continue;
                 }
 
-                var formerDirectory = directories.All.FirstOrDefault(directory => directory.MissingLogs.GetValueOrDefault(partition) > 0);
+                var formerDirectory = directories.All.FirstOrDefault(
+                    directory => directory.MissingLogs.GetValueOrDefault(partition) > 0);
                 if (formerDirectory is not null)
                 {
                     ReplicationEvents.FolderMissing(logger, partition, formerDirectory.MissingLogs[partition]);
                 }
 
-                // After a crash, the checkpoint may be that of a topic with the same name that was deleted seconds before. A false alert does less
-                // harm than an empty log that leads.
-                missing.Add(new ReplicaId(topic.Id, index, metadata.BrokerId), formerDirectory?.MissingLogs[partition] ?? 0);
+                // After a crash, the checkpoint may be that of a topic with the same name that was deleted seconds
+                // before. A false alert does less harm than an empty log that leads.
+                missing.Add(
+                    new ReplicaId(topic.Id, index, metadata.BrokerId), formerDirectory?.MissingLogs[partition] ?? 0);
             }
         }
 
         return missing;
     }
 
-    /// <summary>Topic ids are random, so an id that differs from the topic's in a few characters is that id, damaged.</summary>
+    /// <summary>
+    /// Topic ids are random, so an id that differs from the topic's in a few characters is that id, damaged.
+    /// </summary>
     private void RepairTopicId(Log log)
     {
         if (log.TopicId is not { } storedId || metadata.Current.FindTopic(log.TopicPartition.Topic) is not { } topic)
@@ -87,7 +98,9 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
             return;
         }
 
-        var differingCharacters = Uuid.ToText(storedId).Zip(Uuid.ToText(topic.Id)).Count(pair => pair.First != pair.Second);
+        var differingCharacters = Uuid.ToText(storedId)
+            .Zip(Uuid.ToText(topic.Id))
+            .Count(pair => pair.First != pair.Second);
         if (differingCharacters is > 0 and <= MaxDamagedTopicIdCharacters)
         {
             log.WriteTopicId(topic.Id);
@@ -95,7 +108,10 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         }
     }
 
-    /// <summary>A partition that the metadata does not place on this broker keeps its records, in a folder that nothing opens or deletes.</summary>
+    /// <summary>
+    /// A partition that the metadata does not place on this broker keeps its records, in a folder that nothing opens or
+    /// deletes.
+    /// </summary>
     private void SetStrayLogsAside(LogDirectory directory)
     {
         foreach (var (partition, log) in directory.Logs)

@@ -7,12 +7,15 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>Compacts the logs of this broker according to the current settings.</summary>
-/// <remarks>Each replica is compacted on its own. A follower only has to know how far its leader has removed tombstones.</remarks>
+/// <remarks>
+/// Each replica is compacted on its own. A follower only has to know how far its leader has removed tombstones.
+/// </remarks>
 public sealed class LogCompaction : IDisposable
 {
     private const int MaxThreads = 64;
 
-    // Each pass reads the log from its start, so with a map of only a few keys compaction would never finish. Kafka requires the same minimum.
+    // Each pass reads the log from its start, so with a map of only a few keys compaction would never finish. Kafka
+    // requires the same minimum.
     private const long MinDedupeBytesPerThread = 1 << 20;
     private const double MinLoadFactor = 0.1;
     private const int MinIoBufferBytes = 4 << 10;
@@ -23,12 +26,21 @@ public sealed class LogCompaction : IDisposable
 
     /// <param name="copiedOffset"><inheritdoc cref="LogCleaner" path="/param[@name='copiedOffset']"/></param>
     public LogCompaction(
-        LogDirectories directories, MetadataStore metadata, ConfigResolver configs, Func<Log, long> copiedOffset, TimeProvider time, ILogger logger)
+        LogDirectories directories,
+        MetadataStore metadata,
+        ConfigResolver configs,
+        Func<Log, long> copiedOffset,
+        TimeProvider time,
+        ILogger logger)
     {
         _metadata = metadata;
         _configs = configs;
         _cleaner = new LogCleaner(
-            () => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)), ReadCurrentSettings, time, logger, copiedOffset);
+            () => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)),
+            ReadCurrentSettings,
+            time,
+            logger,
+            copiedOffset);
     }
 
     /// <summary>Call it when the logs are loaded.</summary>
@@ -50,8 +62,8 @@ public sealed class LogCompaction : IDisposable
 
     /// <param name="valueOf">Returns the text of a broker setting, already checked for type and range.</param>
     /// <remarks>
-    /// The allowed ranges are wide. A value that the cleaner cannot work with is replaced by the nearest usable one, because an exception here would
-    /// stop every node of the cluster.
+    /// The allowed ranges are wide. A value that the cleaner cannot work with is replaced by the nearest usable one,
+    /// because an exception here would stop every node of the cluster.
     /// </remarks>
     internal static CleanerSettings ParseCleanerSettings(Func<string, string> valueOf)
     {
@@ -63,7 +75,8 @@ public sealed class LogCompaction : IDisposable
         {
             Enable = bool.Parse(valueOf("log.cleaner.enable")),
             Threads = threads,
-            DedupeBufferSize = Math.Max(GetLong("log.cleaner.dedupe.buffer.size"), Math.Max(1, threads) * MinDedupeBytesPerThread),
+            DedupeBufferSize = Math.Max(
+                GetLong("log.cleaner.dedupe.buffer.size"), Math.Max(1, threads) * MinDedupeBytesPerThread),
             IoBufferLoadFactor = loadFactor >= MinLoadFactor ? Math.Min(loadFactor, 1) : MinLoadFactor,
             IoBufferSize = (int)Math.Max(GetLong("log.cleaner.io.buffer.size"), MinIoBufferBytes),
             IoMaxBytesPerSecond = GetDouble("log.cleaner.io.max.bytes.per.second"),
@@ -75,6 +88,8 @@ public sealed class LogCompaction : IDisposable
     private CleanerSettings ReadCurrentSettings()
     {
         var image = _metadata.Current;
-        return ParseCleanerSettings(name => _configs.BrokerValue(image, name) ?? throw new InvalidOperationException($"The setting {name} has no value."));
+        return ParseCleanerSettings(
+            name => _configs.BrokerValue(image, name)
+                ?? throw new InvalidOperationException($"The setting {name} has no value."));
     }
 }

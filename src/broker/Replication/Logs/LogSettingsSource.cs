@@ -10,11 +10,16 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Resolves a topic's settings, with broker settings and defaults, into the settings of its logs and replicas.</summary>
+/// <summary>
+/// Resolves a topic's settings, with broker settings and defaults, into the settings of its logs and replicas.
+/// </summary>
 public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver configs)
 {
-    /// <summary>A cache for each image, because each partition reads its topic's settings several times at its start.</summary>
-    private readonly ConditionalWeakTable<MetadataImage, ConcurrentDictionary<string, LogSettings>> _settingsByImage = [];
+    /// <summary>
+    /// A cache for each image, because each partition reads its topic's settings several times at its start.
+    /// </summary>
+    private readonly ConditionalWeakTable<MetadataImage, ConcurrentDictionary<string, LogSettings>> _settingsByImage =
+        [];
 
     public LogSettings Of(string topic)
     {
@@ -27,7 +32,8 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
         var codec = ParseCompressionCodec(GetString("compression.type"));
         var policies = ParseCleanupPolicies(GetString("cleanup.policy"));
         var isTiered = bool.Parse(GetString("remote.storage.enable"));
-        // A tiered log is never compacted, regardless of the broker's default. Its local segments are deleted even if its records are kept for ever.
+        // A tiered log is never compacted, regardless of the broker's default. Its local segments are deleted even if
+        // its records are kept for ever.
         var keepsRecordsForever = isTiered && !policies.HasFlag(CleanupPolicies.Delete);
         var effectivePolicies = isTiered ? CleanupPolicies.Delete : policies;
         return new LogSettings
@@ -60,12 +66,14 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
             CompressionLevel = GetCompressionLevel(),
             KeyIndex = bool.Parse(GetString(KeyIndexes.Setting)),
             KeyConditionalOnly = bool.Parse(GetString(KeyIndexes.ConditionalOnlySetting)),
-            ProducerIdExpirationMs = long.Parse(configs.BrokerValue(image, "producer.id.expiration.ms") ?? "86400000", CultureInfo.InvariantCulture),
+            ProducerIdExpirationMs = long.Parse(
+                configs.BrokerValue(image, "producer.id.expiration.ms") ?? "86400000", CultureInfo.InvariantCulture),
             MayShareProducerIds = MirrorIdentities.SlotOf(image) is not null,
         };
 
         string GetString(string name) =>
-            configs.TopicValue(image, topic, name) ?? throw new InvalidOperationException($"The setting {name} has no value.");
+            configs.TopicValue(image, topic, name)
+            ?? throw new InvalidOperationException($"The setting {name} has no value.");
 
         long GetLong(string name) => long.Parse(GetString(name), CultureInfo.InvariantCulture);
 

@@ -7,13 +7,15 @@ using Milena.Storage;
 namespace Milena.Replication;
 
 /// <summary>
-/// The node-local Akka journal of the replica actors. It stores its facts in Kafka's own files, so that they are not kept twice: leader epochs in a
-/// log's <c>leader-epoch-checkpoint</c>, and the log start offset in its directory's <c>log-start-offset-checkpoint</c>.
+/// The node-local Akka journal of the replica actors. It stores its facts in Kafka's own files, so that they are not
+/// kept twice: leader epochs in a log's <c>leader-epoch-checkpoint</c>, and the log start offset in its directory's
+/// <c>log-start-offset-checkpoint</c>.
 /// </summary>
 /// <remarks>
-/// Sequence numbers count the facts that the files hold, so they start again from that count after a restart. Facts are few and small;
-/// they are written before the write is acknowledged, on the journal's own thread. The journal replays the files as the log has recovered
-/// them, so after a crash it replays no epoch and no start above the records that survived.
+/// Sequence numbers count the facts that the files hold, so they start again from that count after a restart. Facts are
+/// few and small; they are written before the write is acknowledged, on the journal's own thread. The journal replays
+/// the files as the log has recovered them, so after a crash it replays no epoch and no start above the records that
+/// survived.
 /// </remarks>
 public sealed class ReplicaFactJournal : AsyncWriteJournal
 {
@@ -44,24 +46,34 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
         return Task.CompletedTask;
     }
 
-    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+    public override Task<long> ReadHighestSequenceNrAsync(
+        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         Task.FromResult(EnumerateFacts(GetCurrentHistory(persistenceId)).LongCount());
 
     /// <remarks>
-    /// A failed write is reported as rejected, and the call itself succeeds. Akka counts failed calls in one circuit breaker for the whole journal,
-    /// so the replicas of one bad disk would open it for the replicas of all other disks.
+    /// A failed write is reported as rejected, and the call itself succeeds. Akka counts failed calls in one circuit
+    /// breaker for the whole journal, so the replicas of one bad disk would open it for the replicas of all other
+    /// disks.
     /// </remarks>
-    protected override Task<IImmutableList<Exception?>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
+    protected override Task<IImmutableList<Exception?>> WriteMessagesAsync(
+        IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
         Task.FromResult<IImmutableList<Exception?>>(messages.Select(TryWriteFacts).ToImmutableList());
 
-    /// <summary>Not supported: facts are removed only with the records that they describe, by truncation or retention.</summary>
-    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
+    /// <summary>
+    /// Not supported: facts are removed only with the records that they describe, by truncation or retention.
+    /// </summary>
+    protected override Task DeleteMessagesToAsync(
+        string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         Task.FromException(new NotSupportedException("The facts of a replica are deleted with its log."));
 
-    /// <summary>What the journal holds for a log now. The value is equal to an earlier one until the journal changes.</summary>
+    /// <summary>
+    /// What the journal holds for a log now. The value is equal to an earlier one until the journal changes.
+    /// </summary>
     internal static ReplicaHistory GetCurrentHistory(Log log) => new(log.LeaderEpochs.History, log.LogStartOffset);
 
-    /// <summary>The facts that a replica's files hold. The log start comes first, so that applying it does not cut the epochs.</summary>
+    /// <summary>
+    /// The facts that a replica's files hold. The log start comes first, so that applying it does not cut the epochs.
+    /// </summary>
     private static IEnumerable<ReplicaFact> EnumerateFacts(ReplicaHistory history)
     {
         if (history.LogStartOffset > 0)
@@ -130,7 +142,8 @@ public sealed class ReplicaHostExtension : IExtension
     public static ReplicaHost Of(ActorSystem system) =>
         GetExtension(system)._host ?? throw new InvalidOperationException("This actor system hosts no replicas.");
 
-    private static ReplicaHostExtension GetExtension(ActorSystem system) => system.WithExtension<ReplicaHostExtension, Provider>();
+    private static ReplicaHostExtension GetExtension(ActorSystem system) =>
+        system.WithExtension<ReplicaHostExtension, Provider>();
 
     private sealed class Provider : ExtensionIdProvider<ReplicaHostExtension>
     {

@@ -8,8 +8,8 @@ public abstract record ReplicaFact
 
     /// <summary>The records below the offset are deleted, by a user's request or by retention.</summary>
     /// <param name="IsDone">
-    /// The log start has already moved, and only has to be made durable. The offset must not be applied again: by the time the fact is written, the
-    /// follower may have truncated its log and started again.
+    /// The log start has already moved, and only has to be made durable. The offset must not be applied again: by the
+    /// time the fact is written, the follower may have truncated its log and started again.
     /// </param>
     public sealed record LogStartMoved(long Offset, bool IsDone = false) : ReplicaFact;
 }

@@ -2,7 +2,10 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>The persistent state of a <see cref="ReplicaActor"/>: what its <see cref="ReplicaFact"/> events add up to. Immutable, no I/O.</summary>
+/// <summary>
+/// The persistent state of a <see cref="ReplicaActor"/>: what its <see cref="ReplicaFact"/> events add up to.
+/// Immutable, no I/O.
+/// </summary>
 public readonly record struct ReplicaHistory(EpochHistory Epochs, long LogStartOffset)
 {
     public static ReplicaHistory Empty { get; } = new(EpochHistory.Empty, 0);

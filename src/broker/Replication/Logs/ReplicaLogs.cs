@@ -7,10 +7,19 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>The logs of this broker's replicas: creates, flushes, truncates, checkpoints, deletes and closes them.</summary>
-/// <remarks>Thread-safe. Methods that return a task wait for the disk on a dedicated thread; other methods that block say so.</remarks>
+/// <summary>
+/// The logs of this broker's replicas: creates, flushes, truncates, checkpoints, deletes and closes them.
+/// </summary>
+/// <remarks>
+/// Thread-safe. Methods that return a task wait for the disk on a dedicated thread; other methods that block say so.
+/// </remarks>
 public sealed class ReplicaLogs(
-    ReplicaMetadata metadata, LogDirectories directories, DirectoryCordons cordons, DiskSpace space, ShortageWarnings shortages, ILogger logger)
+    ReplicaMetadata metadata,
+    LogDirectories directories,
+    DirectoryCordons cordons,
+    DiskSpace space,
+    ShortageWarnings shortages,
+    ILogger logger)
     : IDisposable
 {
     private static readonly HashSet<string> NoPaths = [];
@@ -19,16 +28,19 @@ public sealed class ReplicaLogs(
         directories.All.ToDictionary(directory => directory.FullPath, _ => new Flusher(shortages));
 
     /// <summary>
-    /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role until its log is truncated.
+    /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role
+    /// until its log is truncated.
     /// </summary>
     private readonly WorkThread _truncationThread = new("milena.truncate");
 
-    /// <summary>The expected end offsets of the logs that were missing at the start, until new logs replace them.</summary>
+    /// <summary>
+    /// The expected end offsets of the logs that were missing at the start, until new logs replace them.
+    /// </summary>
     private ConcurrentDictionary<ReplicaId, long> _missingLogEndOffsets = new();
 
     /// <summary>
-    /// Every open log of this broker, including those of replicas that are not running. Any log may be closed at any moment, because its replica
-    /// is deleted or has moved.
+    /// Every open log of this broker, including those of replicas that are not running. Any log may be closed at any
+    /// moment, because its replica is deleted or has moved.
     /// </summary>
     public IEnumerable<Log> All => directories.All.SelectMany(directory => directory.Logs.Values);
 
@@ -51,18 +63,21 @@ public sealed class ReplicaLogs(
     }
 
     /// <summary>
-    /// Returns the log of a replica, and creates it if it is missing, which blocks on the disk. Only the replica's actor may write it.
+    /// Returns the log of a replica, and creates it if it is missing, which blocks on the disk. Only the replica's
+    /// actor may write it.
     /// </summary>
     /// <exception cref="InvalidOperationException">The committed metadata has no such topic.</exception>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public Log Open(ReplicaId id)
     {
         var image = metadata.Current;
-        var topic = image.FindTopic(id.TopicId) ?? throw new InvalidOperationException($"There is no topic with the id {id.TopicId}.");
+        var topic = image.FindTopic(id.TopicId)
+            ?? throw new InvalidOperationException($"There is no topic with the id {id.TopicId}.");
         var assignedDirectory = topic.Find(id.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
         var partition = new TopicPartition(topic.Name, id.Partition);
         var log = directories.Find(partition, id.TopicId)
-            ?? directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, GetDirectoriesToAvoid(image));
+            ?? directories.Open(
+                partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, GetDirectoriesToAvoid(image));
         if (_missingLogEndOffsets.TryRemove(id, out var expectedEndOffset))
         {
             log.MarkIncomplete(expectedEndOffset);
@@ -83,7 +98,8 @@ public sealed class ReplicaLogs(
     }
 
     /// <summary>
-    /// Creates or reopens a replica's log before its actor starts. Both block on the disk, which must not happen on the threads that actors share.
+    /// Creates or reopens a replica's log before its actor starts. Both block on the disk, which must not happen on the
+    /// threads that actors share.
     /// </summary>
     /// <returns>False if a shortage has prevented it: the replica must start later.</returns>
     public async Task<bool> TryPrepareAsync(ReplicaId id)
@@ -95,7 +111,8 @@ public sealed class ReplicaLogs(
 
         try
         {
-            await directories.RunCreationAsync(() => directories.ReopenIfInterrupted(Open(id).TopicPartition)).ConfigureAwait(false);
+            await directories.RunCreationAsync(() => directories.ReopenIfInterrupted(Open(id).TopicPartition))
+                .ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e.IsShortage())
@@ -112,9 +129,12 @@ public sealed class ReplicaLogs(
 
     /// <summary>Closes the log of a retired replica, and deletes its folder.</summary>
     /// <returns>Fails with <see cref="LogIOException"/> on a disk error.</returns>
-    public Task DeleteAsync(TopicPartition partition, Guid topicId) => directories.RunInBackgroundAsync(() => directories.Delete(partition, topicId));
+    public Task DeleteAsync(TopicPartition partition, Guid topicId) =>
+        directories.RunInBackgroundAsync(() => directories.Delete(partition, topicId));
 
-    /// <summary>Queues a flush that is due and that no acknowledgement waits for: by <c>flush.ms</c>, or after a roll.</summary>
+    /// <summary>
+    /// Queues a flush that is due and that no acknowledgement waits for: by <c>flush.ms</c>, or after a roll.
+    /// </summary>
     public void FlushIfDue(Log log)
     {
         if (!log.MustFlush && log.FlushDue && log.Failure is null)
@@ -134,11 +154,12 @@ public sealed class ReplicaLogs(
     private Flusher GetFlusher(Log log) => _flushers[Path.GetDirectoryName(log.Folder)!];
 
     /// <inheritdoc cref="Log.AdoptPurgedOffset"/>
-    public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) => directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
+    public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) =>
+        directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
 
     /// <summary>
-    /// Truncates a log and makes that durable, so that no crash brings the records back. The leader's next records may take the same offsets, and the
-    /// leader epochs of the old records would then be taken for theirs.
+    /// Truncates a log and makes that durable, so that no crash brings the records back. The leader's next records may
+    /// take the same offsets, and the leader epochs of the old records would then be taken for theirs.
     /// </summary>
     /// <returns>Fails with <see cref="LogIOException"/> on a disk error.</returns>
     /// <exception cref="InvalidOperationException">The node is stopping.</exception>
@@ -174,7 +195,8 @@ public sealed class ReplicaLogs(
     /// <summary>Continues the removals of folders that a shortage has postponed, in the background.</summary>
     public void FinishRemovals()
     {
-        foreach (var directory in directories.All.Where(directory => directory.HasPostponedRemovals && !directories.IsOffline(directory.FullPath)))
+        foreach (var directory in directories.All.Where(
+            directory => directory.HasPostponedRemovals && !directories.IsOffline(directory.FullPath)))
         {
             // A disk error takes the directory offline, and is logged there.
             _ = directories.RunInBackgroundAsync(directory.FinishRemovals);
@@ -207,8 +229,12 @@ public sealed class ReplicaLogs(
         }
     }
 
-    /// <summary>Closes all logs, and marks each working directory as cleanly closed. All replica actors must have stopped.</summary>
-    /// <param name="brokerEpoch">The broker epoch of this process; -1 if it is unknown. The next process sends it when it registers.</param>
+    /// <summary>
+    /// Closes all logs, and marks each working directory as cleanly closed. All replica actors must have stopped.
+    /// </summary>
+    /// <param name="brokerEpoch">
+    /// The broker epoch of this process; -1 if it is unknown. The next process sends it when it registers.
+    /// </param>
     public void Close(long brokerEpoch)
     {
         foreach (var directory in directories.All)

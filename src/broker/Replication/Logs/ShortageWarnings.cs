@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Replication;
 
-/// <summary>Logs the shortages that fail work on logs. One shortage fails thousands of operations, so most are only counted. Thread-safe.</summary>
+/// <summary>
+/// Logs the shortages that fail work on logs. One shortage fails thousands of operations, so most are only counted.
+/// Thread-safe.
+/// </summary>
 public sealed class ShortageWarnings(TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);

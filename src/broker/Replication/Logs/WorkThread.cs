@@ -2,8 +2,8 @@ namespace Milena.Replication;
 
 /// <summary>A dedicated thread for blocking disk work. It runs the queued actions one at a time.</summary>
 /// <remarks>
-/// The actions must not throw. The thread waits on a monitor: a <c>BlockingCollection</c> yields the processor many times before it sleeps, which
-/// delays the next action by many time slices on a busy machine.
+/// The actions must not throw. The thread waits on a monitor: a <c>BlockingCollection</c> yields the processor many
+/// times before it sleeps, which delays the next action by many time slices on a busy machine.
 /// </remarks>
 internal sealed class WorkThread : IDisposable
 {

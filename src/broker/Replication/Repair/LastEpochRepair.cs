@@ -3,7 +3,9 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>Repairs a last batch whose leader epoch was raised by corruption, before a replica takes over as leader.</summary>
+/// <summary>
+/// Repairs a last batch whose leader epoch was raised by corruption, before a replica takes over as leader.
+/// </summary>
 /// <remarks>
 /// A batch's checksum does not cover its epoch. If the list of epochs is lost too, nothing confirms the epoch of the
 /// last batch. An epoch that is too high makes a log look like the most advanced, and followers reject an epoch that
@@ -12,9 +14,16 @@ namespace Milena.Replication;
 /// <param name="readPeer">Reads a broker's replica from an offset on; null if that fails.</param>
 /// <param name="change">Has the replica's actor change the log; false if it did not.</param>
 internal sealed class LastEpochRepair(
-    ReplicaRepairs repairs, Log log, int leaderEpoch, Func<int, long, Task<PeerLog?>> readPeer, Func<Action<Log>, Task<bool>> change)
+    ReplicaRepairs repairs,
+    Log log,
+    int leaderEpoch,
+    Func<int, long, Task<PeerLog?>> readPeer,
+    Func<Action<Log>, Task<bool>> change)
 {
-    /// <summary>Gives the last batch the epoch that another replica has for it. If none has it, an impossible epoch becomes the leader's.</summary>
+    /// <summary>
+    /// Gives the last batch the epoch that another replica has for it. If none has it, an impossible epoch becomes the
+    /// leader's.
+    /// </summary>
     /// <param name="givesUp">Whether a replica that cannot be read counts as not having the batch.</param>
     /// <returns>False if the takeover has to try again.</returns>
     public async Task<bool> CorrectLocalEpochAsync(List<PeerLog> peers, bool givesUp)
@@ -24,7 +33,8 @@ internal sealed class LastEpochRepair(
             return true;
         }
 
-        var batch = await repairs.RunOnDiskThreadAsync(() => ReadLocalBatch(lastEpoch.StartOffset).Batch).ConfigureAwait(false);
+        var batch =
+            await repairs.RunOnDiskThreadAsync(() => ReadLocalBatch(lastEpoch.StartOffset).Batch).ConfigureAwait(false);
         if (batch is null || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
         {
             return true;
@@ -48,8 +58,10 @@ internal sealed class LastEpochRepair(
             return true;
         }
 
-        // A truncation also removes damage right before the batch. Appending the batch again would leave a gap that looks like compaction.
-        var followsDamage = await repairs.RunOnDiskThreadAsync(() => ReadLocalBatch(header.BaseOffset - 1).Error == ErrorCode.CorruptMessage).ConfigureAwait(false);
+        // A truncation also removes damage right before the batch. Appending the batch again would leave a gap that
+        // looks like compaction.
+        var followsDamage = await repairs.RunOnDiskThreadAsync(
+            () => ReadLocalBatch(header.BaseOffset - 1).Error == ErrorCode.CorruptMessage).ConfigureAwait(false);
         if (followsDamage && confirmedEpochs.Count == 0)
         {
             // Only another replica's copy can replace the batch, so wait for those that are starting.
@@ -69,7 +81,10 @@ internal sealed class LastEpochRepair(
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Copies a batch with an impossible epoch that continues this log, as it may be the last copy. It gets the leader's epoch.</summary>
+    /// <summary>
+    /// Copies a batch with an impossible epoch that continues this log, as it may be the last copy. It gets the
+    /// leader's epoch.
+    /// </summary>
     /// <returns>False if the takeover has to try again.</returns>
     public async Task<bool> CopyBatchWithRaisedEpochAsync(List<PeerLog> peers)
     {
@@ -103,7 +118,9 @@ internal sealed class LastEpochRepair(
         return !isSuspect || peers.Exists(peer => peer.Epochs.Contains(start));
     }
 
-    /// <returns>The possible epochs that other replicas have for a batch; null if the takeover has to try again.</returns>
+    /// <returns>
+    /// The possible epochs that other replicas have for a batch; null if the takeover has to try again.
+    /// </returns>
     private async Task<List<int>?> ReadPeerEpochsAsync(RecordBatchHeader header, List<PeerLog> peers, bool givesUp)
     {
         var epochs = new List<int>();
@@ -118,7 +135,8 @@ internal sealed class LastEpochRepair(
                 return null;
             }
 
-            if (peerLog is null || RecordBatchHeader.TryRead(peerLog.Batches.Span, out var peerHeader) != ErrorCode.None)
+            if (peerLog is null
+                || RecordBatchHeader.TryRead(peerLog.Batches.Span, out var peerHeader) != ErrorCode.None)
             {
                 continue;
             }
@@ -133,7 +151,9 @@ internal sealed class LastEpochRepair(
         return epochs;
     }
 
-    /// <summary>Whether a peer has this log up to its end, followed by a batch of an epoch that has not begun.</summary>
+    /// <summary>
+    /// Whether a peer has this log up to its end, followed by a batch of an epoch that has not begun.
+    /// </summary>
     private bool ContinuesWithRaisedEpoch(PeerLog peer, long end)
     {
         if (peer.EndOffset <= end)

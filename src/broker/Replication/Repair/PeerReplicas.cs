@@ -8,15 +8,26 @@ namespace Milena.Replication;
 
 /// <summary>What another broker's replica holds, at the time of one response.</summary>
 internal sealed record PeerLog(
-    int BrokerId, long StartOffset, long EndOffset, long PurgedOffset, IReadOnlyList<EpochStart> Epochs, ReadOnlyMemory<byte> Batches)
+    int BrokerId,
+    long StartOffset,
+    long EndOffset,
+    long PurgedOffset,
+    IReadOnlyList<EpochStart> Epochs,
+    ReadOnlyMemory<byte> Batches)
 {
     /// <summary>The leader epoch of its last record; -1 if it has none.</summary>
-    public int LastEpoch => Epochs.Where(start => start.StartOffset < EndOffset).Select(start => start.Epoch).DefaultIfEmpty(-1).Last();
+    public int LastEpoch =>
+        Epochs.Where(start => start.StartOffset < EndOffset).Select(start => start.Epoch).DefaultIfEmpty(-1).Last();
 
-    /// <summary>The log without its batches of later epochs. Only damage gives a batch an epoch that has not begun.</summary>
+    /// <summary>
+    /// The log without its batches of later epochs. Only damage gives a batch an epoch that has not begun.
+    /// </summary>
     public PeerLog UpToEpoch(int epoch) => this with
     {
-        EndOffset = Epochs.Where(start => start.Epoch > epoch).Select(start => start.StartOffset).Append(EndOffset).Min(),
+        EndOffset = Epochs.Where(start => start.Epoch > epoch)
+            .Select(start => start.StartOffset)
+            .Append(EndOffset)
+            .Min(),
         Epochs = [.. Epochs.Where(start => start.Epoch <= epoch)],
     };
 
@@ -25,20 +36,32 @@ internal sealed record PeerLog(
 }
 
 /// <param name="Log">Null if the replica could not be read.</param>
-/// <param name="IsAbsent">True if trying again soon is pointless: the broker is down, lacks this API, or has lost the replica's disk.</param>
-/// <param name="IsStarting">True if the broker runs, but does not serve the replica yet. A frozen or cut-off one looks the same.</param>
+/// <param name="IsAbsent">
+/// True if trying again soon is pointless: the broker is down, lacks this API, or has lost the replica's disk.
+/// </param>
+/// <param name="IsStarting">
+/// True if the broker runs, but does not serve the replica yet. A frozen or cut-off one looks the same.
+/// </param>
 internal readonly record struct PeerResponse(PeerLog? Log, bool IsAbsent = false, bool IsStarting = false);
 
-/// <summary>Reads the replicas of other brokers (ReadReplica), over one connection for each broker that stays open while requests wait.</summary>
+/// <summary>
+/// Reads the replicas of other brokers (ReadReplica), over one connection for each broker that stays open while
+/// requests wait.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings settings, ILeaderConnector connector, TimeProvider time)
+internal sealed class PeerReplicas(
+    ReplicaMetadata metadata, ReplicationSettings settings, ILeaderConnector connector, TimeProvider time)
 {
     private const int MaxBytes = 4 << 20;
 
-    /// <summary>How many requests without records share a round trip. After a crash of all nodes, each partition sends one.</summary>
+    /// <summary>
+    /// How many requests without records share a round trip. After a crash of all nodes, each partition sends one.
+    /// </summary>
     private const int MaxPipelined = 200;
 
-    /// <summary>How long a broker's failure is cached for all partitions, so that not each waits for a timeout.</summary>
+    /// <summary>
+    /// How long a broker's failure is cached for all partitions, so that not each waits for a timeout.
+    /// </summary>
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<int, Link> _links = new();
@@ -46,7 +69,8 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
     /// <param name="leaderEpoch">The epoch that the replica must be in; -1 for any.</param>
     /// <param name="offset">-1 to read no records.</param>
     /// <param name="cancellationToken">The same for all calls, because they share round trips.</param>
-    public async Task<PeerResponse> ReadAsync(int brokerId, ReplicaId id, int leaderEpoch, long offset, CancellationToken cancellationToken)
+    public async Task<PeerResponse> ReadAsync(
+        int brokerId, ReplicaId id, int leaderEpoch, long offset, CancellationToken cancellationToken)
     {
         var request = new ReadReplicaRequest
         {
@@ -70,7 +94,8 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
             {
                 List<ReadReplicaRequest> requests = [];
                 // The sender takes this lock before it reads the list, so it sees the request that is added below.
-                var sending = Task.Run(() => SendWhenLinkIsFreeAsync(brokerId, link, requests, cancellationToken), CancellationToken.None);
+                var sending = Task.Run(
+                    () => SendWhenLinkIsFreeAsync(brokerId, link, requests, cancellationToken), CancellationToken.None);
                 batch = new Batch(requests, sending);
                 if (canBePipelined)
                 {
@@ -95,7 +120,10 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         {
             lock (link.Gate)
             {
-                if (link.Open?.Requests == requests) link.Open = null;
+                if (link.Open?.Requests == requests)
+                {
+                    link.Open = null;
+                }
             }
 
             if (link.Failure is { } failure && time.GetElapsedTime(failure.At) < FailureLifetime)
@@ -117,7 +145,8 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         }
     }
 
-    private async Task<PeerResponse[]> SendBatchAsync(int brokerId, Link link, List<ReadReplicaRequest> requests, CancellationToken cancellationToken)
+    private async Task<PeerResponse[]> SendBatchAsync(
+        int brokerId, Link link, List<ReadReplicaRequest> requests, CancellationToken cancellationToken)
     {
         if (metadata.BrokerOf(brokerId) is not { } broker || broker.EndPoint(settings.ListenerName) is not { } endPoint)
         {
@@ -126,9 +155,12 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
 
         try
         {
-            link.Connection ??= await connector.ConnectAsync(brokerId, endPoint, settings.SocketTimeout, cancellationToken).ConfigureAwait(false);
+            link.Connection ??= await connector.ConnectAsync(
+                brokerId, endPoint, settings.SocketTimeout, cancellationToken).ConfigureAwait(false);
             var responses = await link.Connection
-                .RequestAllAsync<ReadReplicaResponse>(ApiKey.ReadReplica, requests, settings.SocketTimeout, cancellationToken).ConfigureAwait(false);
+                .RequestAllAsync<ReadReplicaResponse>(
+                    ApiKey.ReadReplica, requests, settings.SocketTimeout, cancellationToken)
+                .ConfigureAwait(false);
             return [.. requests.Zip(responses, (request, response) => ToPeerResponse(broker, request, response))];
         }
         catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
@@ -165,34 +197,42 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         return current.Fenced && current.Epoch == broker.Epoch;
     }
 
-    private PeerResponse ToPeerResponse(BrokerRegistration broker, ReadReplicaRequest request, ReadReplicaResponse response)
+    private PeerResponse ToPeerResponse(
+        BrokerRegistration broker, ReadReplicaRequest request, ReadReplicaResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
             var isOffline = metadata.Current.FindTopic(request.TopicId)?.Find(request.PartitionIndex) is { } partition
                 && !broker.IsOnline(partition.DirectoryOf(broker.Id));
             var isStarting = !isOffline
-                && response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch or ErrorCode.UnknownTopicOrPartition;
-            return new PeerResponse(null, IsAbsent: isOffline || response.ErrorCode == ErrorCode.KafkaStorageError, isStarting);
+                && response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch
+                    or ErrorCode.UnknownTopicOrPartition;
+            return new PeerResponse(
+                null, IsAbsent: isOffline || response.ErrorCode == ErrorCode.KafkaStorageError, isStarting);
         }
 
         var epochs = response.Epochs.ConvertAll(start => new EpochStart(start.Epoch, start.StartOffset));
         // Copied, because the next request reuses the connection's buffer.
         var batches = response.Batches.ToArray();
-        var log = new PeerLog(broker.Id, response.LogStartOffset, response.LogEndOffset, response.PurgedOffset, epochs, batches);
+        var log = new PeerLog(
+            broker.Id, response.LogStartOffset, response.LogEndOffset, response.PurgedOffset, epochs, batches);
         return new PeerResponse(log);
     }
 
     private sealed record Batch(List<ReadReplicaRequest> Requests, Task<PeerResponse[]> Responses);
 
-    /// <summary>The connection to one broker and its last failure. Only the holder of <see cref="Turn"/> uses them.</summary>
+    /// <summary>
+    /// The connection to one broker and its last failure. Only the holder of <see cref="Turn"/> uses them.
+    /// </summary>
     private sealed class Link
     {
         public int Users;
 
         public Lock Gate { get; } = new();
 
-        /// <summary>The batch that further requests join while it waits for its turn. Guarded by <see cref="Gate"/>.</summary>
+        /// <summary>
+        /// The batch that further requests join while it waits for its turn. Guarded by <see cref="Gate"/>.
+        /// </summary>
         public Batch? Open { get; set; }
 
         public SemaphoreSlim Turn { get; } = new(1);

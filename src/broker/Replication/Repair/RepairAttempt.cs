@@ -4,24 +4,37 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>A replica that was elected although it may have lost records, and does not lead until it has compared its log with the others.</summary>
+/// <summary>
+/// A replica that was elected although it may have lost records, and does not lead until it has compared its log with
+/// the others.
+/// </summary>
 /// <param name="WaitsForAll">Whether every other replica must respond. If not, absent ones are left out.</param>
 /// <param name="IsOverdue">Whether replicas that are slow to respond are left out too.</param>
-/// <param name="KeepsOffsets">Whether the offsets of lost records stay unused. A mirror fetches those records again.</param>
-internal sealed record Takeover(int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool KeepsOffsets);
+/// <param name="KeepsOffsets">
+/// Whether the offsets of lost records stay unused. A mirror fetches those records again.
+/// </param>
+internal sealed record Takeover(
+    int LeaderEpoch, int MinInSyncReplicas, bool WaitsForAll, bool IsOverdue, bool KeepsOffsets);
 
-/// <summary>One attempt to make a replica's log whole, with the records of other replicas. The actor repeats it until it succeeds.</summary>
+/// <summary>
+/// One attempt to make a replica's log whole, with the records of other replicas. The actor repeats it until it
+/// succeeds.
+/// </summary>
 /// <remarks>
-/// Records are taken only from a log with the same history of leader epochs, and only where this log has none or cannot read its own. The actor makes
-/// every change of the log.
+/// Records are taken only from a log with the same history of leader epochs, and only where this log has none or cannot
+/// read its own. The actor makes every change of the log.
 /// </remarks>
-internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IReadOnlyList<int> otherBrokers, Takeover? takeover)
+internal sealed class RepairAttempt(
+    ReplicaRepairs repairs, Replica replica, IReadOnlyList<int> otherBrokers, Takeover? takeover)
 {
     private const long NoSegment = -1;
 
     private readonly Log _log = replica.Log;
 
-    /// <summary>The epoch of the takeover, once the log's end is complete. The replica may lead then, even if a damaged range stays.</summary>
+    /// <summary>
+    /// The epoch of the takeover, once the log's end is complete. The replica may lead then, even if a damaged range
+    /// stays.
+    /// </summary>
     public int? CaughtUpInEpoch { get; private set; }
 
     /// <summary>Whether the takeover has asked a replica that is still starting.</summary>
@@ -59,7 +72,10 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         return true;
     }
 
-    /// <summary>Copies what the most advanced replica has beyond this log's end. If this log had lost it, followers would now truncate it.</summary>
+    /// <summary>
+    /// Copies what the most advanced replica has beyond this log's end. If this log had lost it, followers would now
+    /// truncate it.
+    /// </summary>
     /// <returns>False while a replica that may have more has not responded.</returns>
     private async Task<bool> TryCatchUpWithPeersAsync(Takeover terms)
     {
@@ -129,17 +145,21 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         return peersAhead.Count == 0 || _log.LogEndOffset >= peersAhead[0].EndOffset;
     }
 
-    /// <summary>Moves the log end past lost records that may have been committed, so that their offsets stay unused.</summary>
+    /// <summary>
+    /// Moves the log end past lost records that may have been committed, so that their offsets stay unused.
+    /// </summary>
     private async Task<bool> TrySkipLostOffsetsAsync(PeerResponse[] responses, Takeover terms)
     {
-        // What no other replica had was not committed, unless one replica was enough for that, or all have lost it in a power cut.
+        // What no other replica had was not committed, unless one replica was enough for that, or all have lost it in a
+        // power cut.
         var wasUncommitted = CanProveUncommitted(responses) && !_log.HasLostCommittedEnd;
         if (ReplicaRepairs.FindLostEnd(_log) is not { } lost || wasUncommitted || !terms.KeepsOffsets)
         {
             return true;
         }
 
-        if (!await TryChangeLogAsync(log => log.SkipTo(lost.To, terms.LeaderEpoch), terms.LeaderEpoch).ConfigureAwait(false))
+        if (!await TryChangeLogAsync(log => log.SkipTo(lost.To, terms.LeaderEpoch), terms.LeaderEpoch)
+            .ConfigureAwait(false))
         {
             return false;
         }
@@ -150,7 +170,9 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     /// <summary>Whether a record that none of the responses shows cannot have been committed.</summary>
     private bool CanProveUncommitted(PeerResponse[] responses) =>
-        takeover is { MinInSyncReplicas: > 1 } && responses.Length > 0 && responses.All(response => response.Log is not null);
+        takeover is { MinInSyncReplicas: > 1 }
+        && responses.Length > 0
+        && responses.All(response => response.Log is not null);
 
     private bool IsContinuationOfLocalLog(PeerLog peer)
     {
@@ -179,7 +201,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             }
 
             var isAppended = false;
-            await TryChangeLogAsync(log => isAppended = TryAppendPeerBatches(log, fetched, offset, copiesAll, leaderEpoch), leaderEpoch)
+            await TryChangeLogAsync(
+                log => isAppended = TryAppendPeerBatches(log, fetched, offset, copiesAll, leaderEpoch), leaderEpoch)
                 .ConfigureAwait(false);
             if (!isAppended)
             {
@@ -248,7 +271,9 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var peers = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
         var isCompacted = peers.Select(peer => peer.PurgedOffset).Append(_log.CompactedOffset).Max() > segment;
         var haveAllResponded = peers.Count == responses.Length;
-        if (haveAllResponded && await TryDropDamagedRangeAsync(damage, peers, isCompacted, CanProveUncommitted(responses)).ConfigureAwait(false))
+        if (haveAllResponded
+            && await TryDropDamagedRangeAsync(damage, peers, isCompacted, CanProveUncommitted(responses))
+                .ConfigureAwait(false))
         {
             return;
         }
@@ -257,7 +282,9 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var sourceGroups = isCompacted ? peers.Select(peer => new List<PeerLog> { peer }) : [peers];
         foreach (var sources in sourceGroups)
         {
-            if (sources.Count > 0 && await TryRestoreSegmentAsync(segment, sources, copiesAll: isCompacted, givesUp: false).ConfigureAwait(false))
+            if (sources.Count > 0
+                && await TryRestoreSegmentAsync(segment, sources, copiesAll: isCompacted, givesUp: false)
+                    .ConfigureAwait(false))
             {
                 return;
             }
@@ -272,13 +299,16 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     /// <summary>Removes a damaged range that the partition does not need any more.</summary>
     /// <param name="peers">All other replicas.</param>
-    private async Task<bool> TryDropDamagedRangeAsync(DamagedRange damage, List<PeerLog> peers, bool isCompacted, bool canProveUncommitted)
+    private async Task<bool> TryDropDamagedRangeAsync(
+        DamagedRange damage, List<PeerLog> peers, bool isCompacted, bool canProveUncommitted)
     {
         if (peers.Count == 0)
         {
-            // Operators delete the oldest files to free a disk. Consumers must not be held at a range that is gone altogether.
+            // Operators delete the oldest files to free a disk. Consumers must not be held at a range that is gone
+            // altogether.
             var isFirstSegmentGone = _log.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
-            if (!isFirstSegmentGone || !await TryChangeLogAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
+            if (!isFirstSegmentGone
+                || !await TryChangeLogAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
             {
                 return false;
             }
@@ -301,7 +331,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             && peers.TrueForAll(peer => peer.EndOffset <= damage.From);
         if (isUncommitted)
         {
-            return await TryChangeLogAsync(log => log.TruncateTo(damage.From), takeover!.LeaderEpoch).ConfigureAwait(false);
+            return await TryChangeLogAsync(log => log.TruncateTo(damage.From), takeover!.LeaderEpoch)
+                .ConfigureAwait(false);
         }
 
         return false;
@@ -309,7 +340,8 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     private async Task<bool> TryRestoreSegmentAsync(long segment, List<PeerLog> sources, bool copiesAll, bool givesUp)
     {
-        var restore = await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesAll)).ConfigureAwait(false);
+        var restore =
+            await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesAll)).ConfigureAwait(false);
         if (restore is null)
         {
             return false;
@@ -352,14 +384,17 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     {
         foreach (var source in sources)
         {
-            var fetched = await ReadPeerLogAsync(source.BrokerId, leaderEpoch: -1, restore.MissingFrom).ConfigureAwait(false);
-            // If the source has removed tombstones since the restore began, its batches no longer fit those that were written.
+            var fetched =
+                await ReadPeerLogAsync(source.BrokerId, leaderEpoch: -1, restore.MissingFrom).ConfigureAwait(false);
+            // If the source has removed tombstones since the restore began, its batches no longer fit those that were
+            // written.
             if (fetched is null || fetched.PurgedOffset != source.PurgedOffset)
             {
                 continue;
             }
 
-            var isAdded = await repairs.RunOnDiskThreadAsync(() => restore.Add(fetched.Batches.Span, fetched.CommonEndOffset(_log)))
+            var isAdded = await repairs.RunOnDiskThreadAsync(
+                () => restore.Add(fetched.Batches.Span, fetched.CommonEndOffset(_log)))
                 .ConfigureAwait(false);
             if (isAdded)
             {
@@ -371,10 +406,13 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     }
 
     private Task<PeerResponse[]> QueryPeersAsync(int leaderEpoch) =>
-        Task.WhenAll(otherBrokers.Select(broker => repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset: -1, repairs.Stopping)));
+        Task.WhenAll(
+            otherBrokers.Select(
+                broker => repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset: -1, repairs.Stopping)));
 
     private async Task<PeerLog?> ReadPeerLogAsync(int broker, int leaderEpoch, long offset) =>
-        (await repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset, repairs.Stopping).ConfigureAwait(false)).Log;
+        (await repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset, repairs.Stopping).ConfigureAwait(false))
+            .Log;
 
     private async Task<bool> TryChangeLogAsync(Action<Log> change, int? takeoverEpoch = null)
     {

@@ -12,10 +12,15 @@ public sealed record RepairSettings(ScrubSettings Scrub, IReadOnlySet<TopicParti
 }
 
 /// <summary>Records that a replica of this broker cannot serve.</summary>
-/// <param name="IsLost">False while the replica tries to get them from another one; true once it has gone on without them.</param>
+/// <param name="IsLost">
+/// False while the replica tries to get them from another one; true once it has gone on without them.
+/// </param>
 public sealed record ReplicaDamage(TopicPartition Partition, DamagedRange Range, bool IsLost, bool HasOtherReplicas);
 
-/// <summary>What the repairs of this broker's replicas share: the background check, a disk thread, and the list of what is damaged or lost.</summary>
+/// <summary>
+/// What the repairs of this broker's replicas share: the background check, a disk thread, and the list of what is
+/// damaged or lost.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
 public sealed class ReplicaRepairs : IDisposable
 {
@@ -29,7 +34,12 @@ public sealed class ReplicaRepairs : IDisposable
     private long _repairedSegmentCount;
 
     internal ReplicaRepairs(
-        RepairSettings settings, ReplicaMetadata metadata, ReplicaDirectory replicas, ReplicaLogs logs, PeerReplicas peers, TimeProvider time,
+        RepairSettings settings,
+        ReplicaMetadata metadata,
+        ReplicaDirectory replicas,
+        ReplicaLogs logs,
+        PeerReplicas peers,
+        TimeProvider time,
         ILogger logger)
     {
         _settings = settings;
@@ -54,7 +64,9 @@ public sealed class ReplicaRepairs : IDisposable
     {
         get
         {
-            var damaged = _replicas.All.SelectMany(replica => GetDamagedRanges(replica.Log), (replica, range) => (replica.Id, Range: range, IsLost: false));
+            var damaged = _replicas.All.SelectMany(
+                replica => GetDamagedRanges(replica.Log),
+                (replica, range) => (replica.Id, Range: range, IsLost: false));
             var lost = _lostRanges.Select(entry => (entry.Id, entry.Range, IsLost: true));
             foreach (var (id, range, isLost) in damaged.Concat(lost))
             {
@@ -83,7 +95,9 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal bool AcceptsLoss(TopicPartition partition) => _settings.AcceptsLoss.Contains(partition);
 
-    /// <summary>Runs blocking disk work. One thread does it for all replicas, so that repairs leave the disk to clients.</summary>
+    /// <summary>
+    /// Runs blocking disk work. One thread does it for all replicas, so that repairs leave the disk to clients.
+    /// </summary>
     internal Task<T> RunOnDiskThreadAsync<T>(Func<T> work)
     {
         var task = new Task<T>(work, TaskCreationOptions.RunContinuationsAsynchronously);
@@ -119,5 +133,6 @@ public sealed class ReplicaRepairs : IDisposable
         return new DamagedRange(end, expectedEnd, $"the files in {log.Folder} end early or are gone");
     }
 
-    private static IEnumerable<DamagedRange> GetDamagedRanges(Log log) => FindLostEnd(log) is { } lostEnd ? log.Damage.Append(lostEnd) : log.Damage;
+    private static IEnumerable<DamagedRange> GetDamagedRanges(Log log) =>
+        FindLostEnd(log) is { } lostEnd ? log.Damage.Append(lostEnd) : log.Damage;
 }

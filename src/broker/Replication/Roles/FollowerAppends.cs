@@ -5,20 +5,28 @@ using static Milena.Replication.ReplicaActor;
 
 namespace Milena.Replication;
 
-/// <summary>Applies the leader's fetch responses to a follower's log: appends batches, or truncates where the logs diverge.</summary>
+/// <summary>
+/// Applies the leader's fetch responses to a follower's log: appends batches, or truncates where the logs diverge.
+/// </summary>
 /// <remarks>A response is ignored if the replica's role or fetch position has changed since the fetch.</remarks>
 internal sealed class FollowerAppends(
-    ReplicaHost host, Replica replica, ReplicaRole role, FollowerRole follower, ReplicaRetention retention, ILoggingAdapter logger)
+    ReplicaHost host,
+    Replica replica,
+    ReplicaRole role,
+    FollowerRole follower,
+    ReplicaRetention retention,
+    ILoggingAdapter logger)
 {
     /// <summary>
-    /// Whether an empty log without leader epochs starts above the leader's log start offset, and so would miss records. An empty log that knows its
-    /// last epoch is different: it had those records and deleted them before its leader did. It continues, and its end must not move back, because
-    /// the leader may already count it as in sync.
+    /// Whether an empty log without leader epochs starts above the leader's log start offset, and so would miss
+    /// records. An empty log that knows its last epoch is different: it had those records and deleted them before its
+    /// leader did. It continues, and its end must not move back, because the leader may already count it as in sync.
     /// </summary>
     public static bool StartsAboveLeader(Replica replica, long leaderLogStartOffset)
     {
         var history = replica.History;
-        var isEmptyWithoutEpochs = history is { Epochs.Latest: null } && history.LogStartOffset == replica.Log.LogEndOffset;
+        var isEmptyWithoutEpochs = history is { Epochs.Latest: null }
+            && history.LogStartOffset == replica.Log.LogEndOffset;
         return isEmptyWithoutEpochs && leaderLogStartOffset < history.LogStartOffset;
     }
 
@@ -54,7 +62,8 @@ internal sealed class FollowerAppends(
         var missesEarlierRecords = isOutOfSync && StartsAboveLeader(replica, leaderStart);
         if (leaderStart > replica.Log.LogEndOffset || missesEarlierRecords)
         {
-            logger.Warning("{0}: the leader of epoch {1} starts at {2}, outside this log, which ends at {3} and starts over there",
+            logger.Warning(
+                "{0}: the leader of epoch {1} starts at {2}, outside this log, which ends at {3} and starts over there",
                 replica.TopicPartition, start.At.LeaderEpoch, leaderStart, replica.Log.LogEndOffset);
             await retention.TruncateAsync(log => log.TruncateFullyAndStartAt(leaderStart));
         }
@@ -64,13 +73,15 @@ internal sealed class FollowerAppends(
     {
         if (replica.Log.HasMissedTombstones(adopt.PurgedOffset))
         {
-            logger.Warning("{0}: this log ends at {1}, and the leader of epoch {2} has removed tombstones up to {3}. The partition is copied again",
+            logger.Warning(
+                "{0}: this log ends at {1}, and the leader of epoch {2} has removed tombstones up to {3}. The partition is copied again",
                 replica.TopicPartition, replica.Log.LogEndOffset, adopt.At.LeaderEpoch, adopt.PurgedOffset);
             await retention.TruncateAsync(log => log.TruncateFullyAndStartAt(adopt.LeaderLogStartOffset));
         }
 
         await host.Logs.AdoptPurgedOffsetAsync(replica.Log, adopt.PurgedOffset);
-        // The response's records were dropped. Name the partition in the next fetch, because only then does the fetch session send them again.
+        // The response's records were dropped. Name the partition in the next fetch, because only then does the fetch
+        // session send them again.
         host.Fetchers.ReportLogStart(replica);
     });
 
@@ -80,10 +91,13 @@ internal sealed class FollowerAppends(
         var batches = fetched.Batches.Span;
         if (batches.IsEmpty)
         {
-            // Stop waiting for disk space when this follower lacks nothing, for example after its leader has deleted all that it could not
-            // copy. Otherwise it would leave the ISR each time it is added again. The high watermark is checked because a throttle also
-            // causes empty responses.
-            if (replica.WaitsForDiskSpace && fetched.HighWatermark <= log.LogEndOffset) follower.ResumeWithDiskSpace();
+            // Stop waiting for disk space when this follower lacks nothing, for example after its leader has deleted
+            // all that it could not copy. Otherwise it would leave the ISR each time it is added again. The high
+            // watermark is checked because a throttle also causes empty responses.
+            if (replica.WaitsForDiskSpace && fetched.HighWatermark <= log.LogEndOffset)
+            {
+                follower.ResumeWithDiskSpace();
+            }
         }
         else if (LacksDiskSpace(batches))
         {
@@ -119,8 +133,8 @@ internal sealed class FollowerAppends(
 
     private bool LacksDiskSpace(ReadOnlySpan<byte> batches)
     {
-        // Copy transaction markers even if the disk is short of space, because an open transaction blocks all READ_COMMITTED consumers. If the
-        // leader is short of space too, it sends only markers.
+        // Copy transaction markers even if the disk is short of space, because an open transaction blocks all
+        // READ_COMMITTED consumers. If the leader is short of space too, it sends only markers.
         var isMarker = RecordBatchHeader.TryRead(batches, out var first) == ErrorCode.None && first.IsControl;
         if (isMarker)
         {
@@ -132,7 +146,8 @@ internal sealed class FollowerAppends(
     }
 
     /// <summary>
-    /// If the leader's log starts inside a batch, the leader sends the whole batch. An empty log then starts at that batch's base offset.
+    /// If the leader's log starts inside a batch, the leader sends the whole batch. An empty log then starts at that
+    /// batch's base offset.
     /// </summary>
     private void AlignEmptyLog(ReadOnlySpan<byte> batches)
     {
@@ -166,7 +181,8 @@ internal sealed class FollowerAppends(
 
         if (localEpochEnd.Epoch != truncate.Epoch)
         {
-            // This log lacks the leader's epoch, so drop its later epochs first. The next fetch asks with an earlier one.
+            // This log lacks the leader's epoch, so drop its later epochs first. The next fetch asks with an earlier
+            // one.
             return localEpochEnd.EndOffset;
         }
 
@@ -185,8 +201,8 @@ internal sealed class FollowerAppends(
             return;
         }
 
-        // Copy the whole log again if the truncation goes below the cleaned offset. Compaction may have removed older records here because of newer
-        // records that the leader has lost, and only the leader still has the older ones.
+        // Copy the whole log again if the truncation goes below the cleaned offset. Compaction may have removed older
+        // records here because of newer records that the leader has lost, and only the leader still has the older ones.
         if (log.LogStartOffset < offset && offset < log.CleanedOffset)
         {
             await host.Logs.TruncateAsync(log, _ => log.TruncateFullyAndStartAt(log.LogStartOffset));
@@ -205,14 +221,17 @@ internal sealed class FollowerAppends(
 
         if (log.LogEndOffset < highWatermark)
         {
-            // This happens only after an unclean election, or if too many in-sync replicas lost unflushed records. Follow the leader anyway: the
-            // controller has chosen it, and a replica that kept the lost records could never be in sync again.
-            logger.Error("{0}: the leader of epoch {1} has lost committed records: this log went back to {2}, below the high watermark {3}",
+            // This happens only after an unclean election, or if too many in-sync replicas lost unflushed records.
+            // Follow the leader anyway: the controller has chosen it, and a replica that kept the lost records could
+            // never be in sync again.
+            logger.Error(
+                "{0}: the leader of epoch {1} has lost committed records: this log went back to {2}, below the high watermark {3}",
                 replica.TopicPartition, leaderEpoch, log.LogEndOffset, highWatermark);
         }
     }
 
-    private async Task ChangeLogUnlessStaleAsync(FetchPosition position, TaskCompletionSource<FollowResult> reply, Func<Task> change)
+    private async Task ChangeLogUnlessStaleAsync(
+        FetchPosition position, TaskCompletionSource<FollowResult> reply, Func<Task> change)
     {
         if (GetResultIfStale(position) is { } stale)
         {
@@ -263,6 +282,9 @@ internal sealed class FollowerAppends(
         reply.SetResult(new FollowResult(ErrorCode.KafkaStorageError, null));
         role.OnWriteFailed(error);
         // Producers wait for all in-sync replicas.
-        if (!role.IsOffline) host.StepDown(replica.Id);
+        if (!role.IsOffline)
+        {
+            host.StepDown(replica.Id);
+        }
     }
 }

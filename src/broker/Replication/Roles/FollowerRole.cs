@@ -2,8 +2,13 @@ using Milena.Metadata.Image;
 
 namespace Milena.Replication;
 
-/// <summary>Decides when a follower fetches. It pauses for lack of disk space, for a repair, and for a flush before it joins the ISR.</summary>
-/// <param name="runSuspended">Runs a task in the actor's context, and keeps its mailbox suspended until the task ends.</param>
+/// <summary>
+/// Decides when a follower fetches. It pauses for lack of disk space, for a repair, and for a flush before it joins the
+/// ISR.
+/// </summary>
+/// <param name="runSuspended">
+/// Runs a task in the actor's context, and keeps its mailbox suspended until the task ends.
+/// </param>
 internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRole role, Action<Func<Task>> runSuspended)
 {
     /// <summary>The leader epoch in which this follower last paused for lack of disk space.</summary>
@@ -28,34 +33,53 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
         if (!role.CanFollowInEpoch(registration.LeaderEpoch))
         {
             role.BecomeFollower(registration.Leader, registration.LeaderEpoch);
-            if (role.FollowsLeader) StartFetching(Position, isInSync);
+            if (role.FollowsLeader)
+            {
+                StartFetching(Position, isInSync);
+            }
         }
 
         // The leader has added this replica to the ISR again, based on an earlier fetch.
-        if (replica.WaitsForDiskSpace && isInSync) LeaveIsr();
+        if (replica.WaitsForDiskSpace && isInSync)
+        {
+            LeaveIsr();
+        }
     }
 
     /// <summary>
-    /// Flushes a replica that a reassignment adds, once it has caught up and before its next fetch. That fetch may bring it into the ISR and end the
-    /// reassignment, which deletes the old, durable replicas. The fetcher's other partitions do not wait for the flush.
+    /// Flushes a replica that a reassignment adds, once it has caught up and before its next fetch. That fetch may
+    /// bring it into the ISR and end the reassignment, which deletes the old, durable replicas. The fetcher's other
+    /// partitions do not wait for the flush.
     /// </summary>
     public void FlushIfJoining(long leaderHighWatermark)
     {
-        if (!_isBeingAdded || _hasFlushedToJoin || replica.Log.LogEndOffset < leaderHighWatermark) return;
+        if (!_isBeingAdded || _hasFlushedToJoin || replica.Log.LogEndOffset < leaderHighWatermark)
+        {
+            return;
+        }
+
         _hasFlushedToJoin = true;
-        if (replica.Log.RecoveryPoint >= replica.Log.LogEndOffset) return;
+        if (replica.Log.RecoveryPoint >= replica.Log.LogEndOffset)
+        {
+            return;
+        }
+
         host.Fetchers.Unfollow(replica);
         runSuspended(async () =>
         {
             await host.Logs.FlushAsync(replica.Log);
-            if (replica.Log.Failure is null) StartFetching(Position);
+            if (replica.Log.Failure is null)
+            {
+                StartFetching(Position);
+            }
         });
     }
 
     /// <summary>
-    /// Stops copying until the disk has space. The controller treats this replica as one that has fallen behind, so it can still lead if no better
-    /// replica is left. A partition that gets no records stays in sync. The follower stops fetching altogether: with too few in-sync replicas the
-    /// high watermark does not move, and a fetch at that offset would bring it back into the ISR.
+    /// Stops copying until the disk has space. The controller treats this replica as one that has fallen behind, so it
+    /// can still lead if no better replica is left. A partition that gets no records stays in sync. The follower stops
+    /// fetching altogether: with too few in-sync replicas the high watermark does not move, and a fetch at that offset
+    /// would bring it back into the ISR.
     /// </summary>
     public void PauseForDiskSpace()
     {
@@ -66,19 +90,26 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     }
 
     /// <summary>
-    /// Fetches only to learn the leader's log start offset, while this follower waits for disk space. Deleting what the leader has deleted may
-    /// free that space, and followers of tiered topics delete nothing else. The fetch has no last epoch, so it does not bring the follower back
-    /// into the ISR; the fetched records are dropped. In a later leader epoch the follower is already fetching, to learn where its log diverges
-    /// from the new leader's.
+    /// Fetches only to learn the leader's log start offset, while this follower waits for disk space. Deleting what the
+    /// leader has deleted may free that space, and followers of tiered topics delete nothing else. The fetch has no
+    /// last epoch, so it does not bring the follower back into the ISR; the fetched records are dropped. In a later
+    /// leader epoch the follower is already fetching, to learn where its log diverges from the new leader's.
     /// </summary>
     public void FetchLogStartIfPaused()
     {
-        if (replica.WaitsForDiskSpace && role.FollowsLeader && role.Epoch == _pausedInEpoch) StartFetching(Position with { LastEpoch = -1 });
+        if (replica.WaitsForDiskSpace && role.FollowsLeader && role.Epoch == _pausedInEpoch)
+        {
+            StartFetching(Position with { LastEpoch = -1 });
+        }
     }
 
     public void ResumeWithDiskSpace()
     {
-        if (replica.WaitsForDiskSpace && role.FollowsLeader) StartFetching(Position);
+        if (replica.WaitsForDiskSpace && role.FollowsLeader)
+        {
+            StartFetching(Position);
+        }
+
         replica.WaitsForDiskSpace = false;
         role.NotifyChanged();
     }
@@ -91,13 +122,20 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
 
     public void ResumeAfterRepair()
     {
-        if (replica.WaitsForDiskSpace || !role.FollowsLeader) return;
+        if (replica.WaitsForDiskSpace || !role.FollowsLeader)
+        {
+            return;
+        }
+
         host.Assignments.WithdrawStepDown(replica.Id);
         StartFetching(Position);
     }
 
-    private void StartFetching(FetchPosition position, bool isInSync = false) => host.Fetchers.Follow(replica, replica.Leadership.Leader, position, isInSync);
+    private void StartFetching(FetchPosition position, bool isInSync = false) =>
+        host.Fetchers.Follow(replica, replica.Leadership.Leader, position, isInSync);
 
-    /// <summary>Asks the controller to remove this replica from the ISR, because producers wait for all in-sync replicas.</summary>
+    /// <summary>
+    /// Asks the controller to remove this replica from the ISR, because producers wait for all in-sync replicas.
+    /// </summary>
     private void LeaveIsr() => _ = host.Assignments.SubmitAsync(replica.Id, DirectoryIds.NoSpace);
 }

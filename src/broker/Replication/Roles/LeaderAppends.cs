@@ -8,7 +8,13 @@ namespace Milena.Replication;
 
 /// <summary>Takes the batches of producers and coordinators through their stages: admit, write, acknowledge.</summary>
 internal sealed class LeaderAppends(
-    ReplicaHost host, Replica replica, ReplicaRole role, LeaderRole leader, MirrorLeader mirror, PendingAcks acks, SequenceGapGrace sequenceGapGrace)
+    ReplicaHost host,
+    Replica replica,
+    ReplicaRole role,
+    LeaderRole leader,
+    MirrorLeader mirror,
+    PendingAcks acks,
+    SequenceGapGrace sequenceGapGrace)
 {
     /// <summary>The appends that were in the mailbox with the first gathered one have been taken.</summary>
     public sealed record GatheringEnded : INoSerializationVerificationNeeded, IDeadLetterSuppression
@@ -23,7 +29,9 @@ internal sealed class LeaderAppends(
     private readonly Queue<Append> _gathered = new();
     private readonly KeyGuard _keyGuard = new(replica);
 
-    /// <param name="hasMoreMessages">If so, the append waits for those that follow it, to share a write with them.</param>
+    /// <param name="hasMoreMessages">
+    /// If so, the append waits for those that follow it, to share a write with them.
+    /// </param>
     public void OnAppend(Append append, bool hasMoreMessages)
     {
         if (_gathered.Count == 0)
@@ -40,10 +48,16 @@ internal sealed class LeaderAppends(
         _gathered.Enqueue(append);
     }
 
-    /// <summary>Call it before any other message is handled, which must see the appends that were sent before it.</summary>
+    /// <summary>
+    /// Call it before any other message is handled, which must see the appends that were sent before it.
+    /// </summary>
     public void AppendGathered()
     {
-        if (_gathered.Count == 0) return;
+        if (_gathered.Count == 0)
+        {
+            return;
+        }
+
         var appendsInRun = new Queue<(Append Append, AppendResult Result)>(_gathered.Count);
         using var run = replica.Log.BeginRun(role.Epoch);
         try
@@ -66,14 +80,20 @@ internal sealed class LeaderAppends(
         finally
         {
             // Appends are left here only after a bug. Without a response, their senders would wait for ever.
-            foreach (var (append, _) in appendsInRun) append.Reply.Complete(AppendOutcome.GivenUp(ErrorCode.UnknownServerError));
+            foreach (var (append, _) in appendsInRun)
+            {
+                append.Reply.Complete(AppendOutcome.GivenUp(ErrorCode.UnknownServerError));
+            }
         }
     }
 
     /// <summary>Rejects the gathered appends when the actor stops.</summary>
     public void RejectGathered()
     {
-        while (_gathered.TryDequeue(out var append)) append.Undelivered();
+        while (_gathered.TryDequeue(out var append))
+        {
+            append.Undelivered();
+        }
     }
 
     private bool CanShareWrite(Append append)
@@ -91,19 +111,31 @@ internal sealed class LeaderAppends(
     private void WriteRun(AppendRun run, Queue<(Append Append, AppendResult Result)> appendsInRun)
     {
         _keyGuard.OnWritten();
-        if (appendsInRun.Count == 0) return;
+        if (appendsInRun.Count == 0)
+        {
+            return;
+        }
+
         try
         {
             run.Write();
         }
         catch (LogIOException e)
         {
-            while (appendsInRun.TryDequeue(out var failed)) RejectAppend(failed.Append, ErrorCode.KafkaStorageError);
+            while (appendsInRun.TryDequeue(out var failed))
+            {
+                RejectAppend(failed.Append, ErrorCode.KafkaStorageError);
+            }
+
             OnWriteFailed(e);
             return;
         }
 
-        while (appendsInRun.TryDequeue(out var written)) AcknowledgeOrEnqueue(written.Append, written.Result);
+        while (appendsInRun.TryDequeue(out var written))
+        {
+            AcknowledgeOrEnqueue(written.Append, written.Result);
+        }
+
         leader.OnAppended();
     }
 
@@ -131,7 +163,9 @@ internal sealed class LeaderAppends(
             RejectAppend(append, ErrorCode.KafkaStorageError, shortage);
             leader.HandOver();
         }
-        else if (append.AtOffset is { } offset && offset != replica.Log.LogEndOffset && !replica.Log.HasAlready(append.Batch.Span))
+        else if (append.AtOffset is { } offset
+            && offset != replica.Log.LogEndOffset
+            && !replica.Log.HasAlready(append.Batch.Span))
         {
             AcknowledgeIfStored(append, offset);
         }
@@ -147,7 +181,8 @@ internal sealed class LeaderAppends(
 
     /// <summary>Responds to a batch whose offset is not the log end offset.</summary>
     /// <remarks>
-    /// It may be a retry that the producer state no longer recognises: restored records are old, so their producer expires.
+    /// It may be a retry that the producer state no longer recognises: restored records are old, so their producer
+    /// expires.
     /// </remarks>
     private void AcknowledgeIfStored(Append append, long offset)
     {
@@ -171,7 +206,10 @@ internal sealed class LeaderAppends(
         var hasStoredBatch = RecordBatchHeader.TryRead(storedHeader[..bytesRead], out var stored) == ErrorCode.None;
         if (hasStoredBatch && IsRetryOf(stored, append.Batch.Span))
         {
-            AcknowledgeOrEnqueue(append, new AppendResult(ErrorCode.None, offset, stored.LastOffset, log.LogStartOffset, -1, IsDuplicate: true, null));
+            AcknowledgeOrEnqueue(
+                append,
+                new AppendResult(
+                    ErrorCode.None, offset, stored.LastOffset, log.LogStartOffset, -1, IsDuplicate: true, null));
         }
         else
         {
@@ -201,18 +239,44 @@ internal sealed class LeaderAppends(
 
     private ErrorCode CheckRole(Append append)
     {
-        if (role.IsOffline) return ErrorCode.KafkaStorageError;
-        if (!role.IsLeader || host.Contact.IsLost) return ErrorCode.NotLeaderOrFollower;
-        if (append.LeaderEpoch != Append.AnyEpoch && append.LeaderEpoch != role.Epoch) return ErrorCode.NotLeaderOrFollower;
+        if (role.IsOffline)
+        {
+            return ErrorCode.KafkaStorageError;
+        }
+
+        if (!role.IsLeader || host.Contact.IsLost)
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
+        if (append.LeaderEpoch != Append.AnyEpoch && append.LeaderEpoch != role.Epoch)
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
         // The former leader would still show the key's old version.
-        if (replica.Log.Settings.KeyIndex && !host.Lease.MayAppend(replica)) return ErrorCode.NotLeaderOrFollower;
+        if (replica.Log.Settings.KeyIndex && !host.Lease.MayAppend(replica))
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
         var mirrorError = mirror.CheckLocalBatch(append.Batch.Span);
-        if (mirrorError != ErrorCode.None) return mirrorError;
-        if (append.Acks == AcksAll && role.Leader!.IsUnderMinIsr) return ErrorCode.NotEnoughReplicas;
+        if (mirrorError != ErrorCode.None)
+        {
+            return mirrorError;
+        }
+
+        if (append.Acks == AcksAll && role.Leader!.IsUnderMinIsr)
+        {
+            return ErrorCode.NotEnoughReplicas;
+        }
+
         return ErrorCode.None;
     }
 
-    /// <returns>Null if the batch may be written. Coordinators may use the disk's reserve, and a duplicate needs no space.</returns>
+    /// <returns>
+    /// Null if the batch may be written. Coordinators may use the disk's reserve, and a duplicate needs no space.
+    /// </returns>
     private string? CheckDiskSpace(Append append)
     {
         var shortage = host.DiskSpace.ShortageFor(replica.Log, append.Batch.Length);
@@ -262,7 +326,11 @@ internal sealed class LeaderAppends(
     private void OnWriteFailed(LogIOException error)
     {
         role.OnWriteFailed(error);
-        if (!role.IsLeader) return;
+        if (!role.IsLeader)
+        {
+            return;
+        }
+
         // The shortage may be over before the producer's next batch, which must not overtake the rejected one.
         sequenceGapGrace.Start();
         leader.HandOver();
@@ -270,9 +338,11 @@ internal sealed class LeaderAppends(
 
     private void AcknowledgeOrEnqueue(Append append, in AppendResult result)
     {
-        var outcome = new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
+        var outcome =
+            new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
         var ownOffset = leader.AdvanceOwnOffset();
-        // A duplicate batch may already be committed. Complete it at once: in the queue it would wait, and perhaps fail, with uncommitted batches.
+        // A duplicate batch may already be committed. Complete it at once: in the queue it would wait, and perhaps
+        // fail, with uncommitted batches.
         var queue = append.Acks switch
         {
             AcksAll when result.LastOffset >= replica.HighWatermark => acks.Uncommitted,

@@ -5,9 +5,17 @@ using Milena.Model;
 
 namespace Milena.Replication;
 
-/// <summary>Commits a leader's records: drives its <see cref="PartitionLeader"/>, moves the high watermark and proposes changes of the ISR.</summary>
+/// <summary>
+/// Commits a leader's records: drives its <see cref="PartitionLeader"/>, moves the high watermark and proposes changes
+/// of the ISR.
+/// </summary>
 internal sealed class LeaderRole(
-    ReplicaHost host, Replica replica, ReplicaRole role, PendingAcks acks, SequenceGapGrace sequenceGapGrace, ILoggingAdapter logger)
+    ReplicaHost host,
+    Replica replica,
+    ReplicaRole role,
+    PendingAcks acks,
+    SequenceGapGrace sequenceGapGrace,
+    ILoggingAdapter logger)
 {
     /// <summary>The flush that the leader waited for has ended. The log shows how far it has come.</summary>
     public sealed record Flushed : INoSerializationVerificationNeeded
@@ -16,19 +24,23 @@ internal sealed class LeaderRole(
     }
 
     /// <summary>
-    /// The pause between two hand-overs. Without it, leadership would circulate for ever if all disks of a cluster are short of space.
+    /// The pause between two hand-overs. Without it, leadership would circulate for ever if all disks of a cluster are
+    /// short of space.
     /// </summary>
     private const long HandOverBackoffMs = 60_000;
 
     /// <summary>
-    /// If leadership returns sooner than this, other leaders without disk space handed it on. If it returns later, the controller has restored the
-    /// preferred replica, which may then hand over again.
+    /// If leadership returns sooner than this, other leaders without disk space handed it on. If it returns later, the
+    /// controller has restored the preferred replica, which may then hand over again.
     /// </summary>
     private const long HandOverRoundMs = 30_000;
 
     private const long LongAgoMs = long.MinValue / 2;
 
-    /// <summary>How far the leader's own copy counts for acknowledgements: its log end offset, unless <c>flush.messages</c> is reached.</summary>
+    /// <summary>
+    /// How far the leader's own copy counts for acknowledgements: its log end offset, unless <c>flush.messages</c> is
+    /// reached.
+    /// </summary>
     private long _ownOffset;
     private bool _isFlushing;
     private long _handedOverMs = LongAgoMs;
@@ -36,11 +48,17 @@ internal sealed class LeaderRole(
     /// <summary>Starts to lead. The start of the epoch must be persisted.</summary>
     public void Lead(PartitionRegistration registration, int minInSyncReplicas)
     {
-        if (host.NowMs - _handedOverMs > HandOverRoundMs) _handedOverMs = LongAgoMs;
+        if (host.NowMs - _handedOverMs > HandOverRoundMs)
+        {
+            _handedOverMs = LongAgoMs;
+        }
+
         _ownOffset = 0;
         var leader = new PartitionLeader(
-            replica.Id.BrokerId, registration, minInSyncReplicas, replica.Log.LogEndOffset, replica.HighWatermark, host.NowMs,
-            (long)host.Settings.MaxLag.TotalMilliseconds, host.FollowerBrokers, host.Directory.FindInterruptedLeadership(replica.Id), AdvanceOwnOffset());
+            replica.Id.BrokerId, registration, minInSyncReplicas, replica.Log.LogEndOffset, replica.HighWatermark,
+            host.NowMs,
+            (long)host.Settings.MaxLag.TotalMilliseconds, host.FollowerBrokers,
+            host.Directory.FindInterruptedLeadership(replica.Id), AdvanceOwnOffset());
         role.BecomeLeader(leader, prepare: () => PrepareLeadership(leader));
     }
 
@@ -102,33 +120,59 @@ internal sealed class LeaderRole(
     public void OnFlushed()
     {
         _isFlushing = false;
-        if (role.Leader is { } leader) UpdateLocalProgress(leader);
+        if (role.Leader is { } leader)
+        {
+            UpdateLocalProgress(leader);
+        }
     }
 
     public void OnFollowerFetched(ReplicaActor.FollowerFetched fetched)
     {
-        if (role.Leader is not { } leader || fetched.LeaderEpoch != leader.LeaderEpoch) return;
+        if (role.Leader is not { } leader || fetched.LeaderEpoch != leader.LeaderEpoch)
+        {
+            return;
+        }
+
         leader.Fetched(fetched.Follower, fetched.BrokerEpoch, fetched.FetchOffset, host.NowMs, fetched.LeaderEndOffset);
         var hasNewStart = leader.StartsAt(fetched.Follower, fetched.LogStartOffset);
         // DeleteRecords waits until the log start offsets of all replicas have passed the deleted records.
-        if (hasNewStart) replica.Waiters.Wake();
+        if (hasNewStart)
+        {
+            replica.Waiters.Wake();
+        }
+
         MoveHighWatermark(leader);
-        if (!leader.Isr.Contains(fetched.Follower)) ProposeIsr(leader);
+        if (!leader.Isr.Contains(fetched.Follower))
+        {
+            ProposeIsr(leader);
+        }
     }
 
     public void OnCheckIsr()
     {
-        if (role.Leader is not { } leader) return;
+        if (role.Leader is not { } leader)
+        {
+            return;
+        }
+
         leader.Passed(host.NowMs);
         ProposeIsr(leader);
         MoveHighWatermark(leader);
-        if (host.Contact.IsLost) acks.FailAll(ErrorCode.NotLeaderOrFollower);
+        if (host.Contact.IsLost)
+        {
+            acks.FailAll(ErrorCode.NotLeaderOrFollower);
+        }
     }
 
     public void OnIsrResponse(ReplicaActor.IsrResponded responded)
     {
-        if (role.Leader is not { } leader) return;
-        // The controller decided with a min.insync.replicas that is in the metadata by now, but may not have reached this actor yet.
+        if (role.Leader is not { } leader)
+        {
+            return;
+        }
+
+        // The controller decided with a min.insync.replicas that is in the metadata by now, but may not have reached
+        // this actor yet.
         leader.RaiseMinInSyncReplicas(host.MinInSyncReplicasOf(replica.TopicPartition.Topic));
         leader.OnResponse(responded.Proposal, responded.Response, host.NowMs);
         if (responded.Response.Error != ErrorCode.None)
@@ -141,22 +185,38 @@ internal sealed class LeaderRole(
     }
 
     /// <summary>
-    /// Asks the controller to let the next in-sync replica lead, because its disk may have space, or its log may be intact. If no replica is
-    /// better off, leadership soon returns, and then stays here for <see cref="HandOverBackoffMs"/>.
+    /// Asks the controller to let the next in-sync replica lead, because its disk may have space, or its log may be
+    /// intact. If no replica is better off, leadership soon returns, and then stays here for
+    /// <see cref="HandOverBackoffMs"/>.
     /// </summary>
     public void HandOver(bool waitsForFollowers = true)
     {
         var leader = role.Leader!;
-        if (leader.Isr.Length <= 1 || host.NowMs - _handedOverMs < HandOverBackoffMs) return;
+        if (leader.Isr.Length <= 1 || host.NowMs - _handedOverMs < HandOverBackoffMs)
+        {
+            return;
+        }
+
         // A lagging follower would lose records. No new records are taken, so the followers catch up quickly.
-        if (waitsForFollowers && leader.HeldByIsr < replica.Log.LogEndOffset) return;
+        if (waitsForFollowers && leader.HeldByIsr < replica.Log.LogEndOffset)
+        {
+            return;
+        }
+
         // A dead follower would leave the partition without a leader.
-        if (leader.Isr.Any(id => id != replica.Id.BrokerId && host.Followers.IsSilent(id))) return;
+        if (leader.Isr.Any(id => id != replica.Id.BrokerId && host.Followers.IsSilent(id)))
+        {
+            return;
+        }
+
         _handedOverMs = host.NowMs;
         _ = host.Assignments.SubmitAsync(replica.Id, DirectoryIds.NoSpace);
     }
 
-    /// <summary>Acknowledges what the leader's own copy allows, and has the rest flushed. One flush runs at a time, and covers all appends.</summary>
+    /// <summary>
+    /// Acknowledges what the leader's own copy allows, and has the rest flushed. One flush runs at a time, and covers
+    /// all appends.
+    /// </summary>
     private void UpdateLocalProgress(PartitionLeader leader)
     {
         var log = replica.Log;
@@ -185,14 +245,19 @@ internal sealed class LeaderRole(
             replica.SealedEpoch = Replica.NotSealed;
         }
 
-        // These records are on all in-sync replicas, which are fewer than min.insync.replicas: only more in-sync replicas can commit them now.
-        if (leader.HeldByIsr > highWatermark) acks.Uncommitted.FailUpTo(leader.HeldByIsr, ErrorCode.NotEnoughReplicasAfterAppend);
+        // These records are on all in-sync replicas, which are fewer than min.insync.replicas: only more in-sync
+        // replicas can commit them now.
+        if (leader.HeldByIsr > highWatermark)
+        {
+            acks.Uncommitted.FailUpTo(leader.HeldByIsr, ErrorCode.NotEnoughReplicasAfterAppend);
+        }
+
         role.NotifyChanged();
     }
 
     /// <summary>
-    /// Whether the end of a mirrored log is final. The high watermark alone does not make it so. An in-sync follower that has not fetched from this
-    /// leader yet may hold more of the source's records, and may lead next.
+    /// Whether the end of a mirrored log is final. The high watermark alone does not make it so. An in-sync follower
+    /// that has not fetched from this leader yet may hold more of the source's records, and may lead next.
     /// </summary>
     private bool IsSealed(MirrorRole mirror, PartitionLeader leader)
     {
@@ -213,7 +278,11 @@ internal sealed class LeaderRole(
     private void ProposeIsr(PartitionLeader leader)
     {
         var proposal = leader.Propose(host.NowMs);
-        if (proposal is null) return;
+        if (proposal is null)
+        {
+            return;
+        }
+
         logger.Info("{0} in epoch {1}: proposes the in-sync replicas {2} instead of {3}",
             replica.TopicPartition, proposal.LeaderEpoch,
             string.Join(", ", proposal.Isr.Select(member => member.BrokerId)), string.Join(", ", leader.Isr));

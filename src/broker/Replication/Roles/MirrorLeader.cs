@@ -5,9 +5,16 @@ using Milena.Wire;
 
 namespace Milena.Replication;
 
-/// <summary>The appends of a leader whose records come from another cluster. Its followers copy them like any others.</summary>
+/// <summary>
+/// The appends of a leader whose records come from another cluster. Its followers copy them like any others.
+/// </summary>
 internal sealed class MirrorLeader(
-    ReplicaHost host, Replica replica, ReplicaRole role, LeaderRole leader, ReplicaRetention retention, ILoggingAdapter logger)
+    ReplicaHost host,
+    Replica replica,
+    ReplicaRole role,
+    LeaderRole leader,
+    ReplicaRetention retention,
+    ILoggingAdapter logger)
 {
     private static AppendOutcome NotMirroring =>
         AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower, "The leader here takes no records of the source now.");
@@ -26,9 +33,16 @@ internal sealed class MirrorLeader(
         var outcome = AppendSourceBatches(append.Batches.Span);
         append.Reply.SetResult(outcome);
         // The local start of a tiered log must wait until the store has the records.
-        if (outcome.Error != ErrorCode.None || replica.Log.Settings.RemoteStorageEnable) return;
+        if (outcome.Error != ErrorCode.None || replica.Log.Settings.RemoteStorageEnable)
+        {
+            return;
+        }
+
         var start = Math.Min(append.LogStartOffset, replica.HighWatermark);
-        if (start > replica.History.LogStartOffset) retention.MoveStartAsLeader(start);
+        if (start > replica.History.LogStartOffset)
+        {
+            retention.MoveStartAsLeader(start);
+        }
     }
 
     public async Task OnBeginMirroredAsync(ReplicaActor.BeginMirrored begin)
@@ -67,10 +81,16 @@ internal sealed class MirrorLeader(
         return ErrorCode.InvalidProducerEpoch;
     }
 
-    /// <summary>After a forced cutover no marker of the source will come. Each new leader aborts what is still open in its log.</summary>
+    /// <summary>
+    /// After a forced cutover no marker of the source will come. Each new leader aborts what is still open in its log.
+    /// </summary>
     public void AbortTransactionsIfForced()
     {
-        if (role.Mirror is not { AbortsTransactions: true }) return;
+        if (role.Mirror is not { AbortsTransactions: true })
+        {
+            return;
+        }
+
         role.RunDiskOperation("open transactions cannot be aborted", () =>
         {
             var nowMs = host.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
@@ -79,7 +99,8 @@ internal sealed class MirrorLeader(
                 var marker = new EndTransactionMarker(ControlRecordType.Abort, Math.Max(0, producer.CoordinatorEpoch));
                 var batch = RecordBatchBuilder.BuildMarker(marker, nowMs, producer.ProducerId, producer.Epoch);
                 replica.Log.Append(batch, role.Epoch, AppendOrigin.Replication);
-                logger.Warning("{0}: the forced cutover aborts the transaction of the source's producer {1}, open since offset {2}",
+                logger.Warning(
+                    "{0}: the forced cutover aborts the transaction of the source's producer {1}, open since offset {2}",
                     replica.TopicPartition, producer.ProducerId, producer.TransactionFirstOffset);
             }
 
@@ -87,7 +108,8 @@ internal sealed class MirrorLeader(
         });
     }
 
-    private bool HasOpenTransaction(long producerId) => OpenTransactions.Any(producer => producer.ProducerId == producerId);
+    private bool HasOpenTransaction(long producerId) =>
+        OpenTransactions.Any(producer => producer.ProducerId == producerId);
 
     private bool CanAcceptSourceRecords(int leaderEpoch, long endOffset)
     {
@@ -102,10 +124,15 @@ internal sealed class MirrorLeader(
 
     private AppendOutcome AppendSourceBatches(Span<byte> batches)
     {
-        if (batches.IsEmpty) return default;
+        if (batches.IsEmpty)
+        {
+            return default;
+        }
+
         if (role.Leader!.IsUnderMinIsr)
         {
-            return AppendOutcome.Failed(ErrorCode.NotEnoughReplicas, "Fewer replicas than min.insync.replicas are in sync here.");
+            return AppendOutcome.Failed(
+                ErrorCode.NotEnoughReplicas, "Fewer replicas than min.insync.replicas are in sync here.");
         }
 
         if (host.DiskSpace.ShortageFor(replica.Log, batches.Length) is { } shortage)
@@ -117,7 +144,10 @@ internal sealed class MirrorLeader(
         try
         {
             var result = replica.Log.AppendMirrored(batches, role.Epoch);
-            if (result.Error != ErrorCode.None) return AppendOutcome.Failed(result.Error, result.Message);
+            if (result.Error != ErrorCode.None)
+            {
+                return AppendOutcome.Failed(result.Error, result.Message);
+            }
         }
         catch (LogIOException e)
         {
@@ -150,9 +180,17 @@ internal sealed class MirrorLeader(
     private AppendOutcome OnWriteFailed(LogIOException error)
     {
         role.OnWriteFailed(error);
-        if (role.IsOffline) return AppendOutcome.Failed(ErrorCode.KafkaStorageError, "The disk here has failed.");
+        if (role.IsOffline)
+        {
+            return AppendOutcome.Failed(ErrorCode.KafkaStorageError, "The disk here has failed.");
+        }
+
         // The batches before a roll may have been appended.
-        if (replica.Log.Failure is null) leader.OnAppended();
+        if (replica.Log.Failure is null)
+        {
+            leader.OnAppended();
+        }
+
         leader.HandOver();
         return AppendOutcome.Failed(ErrorCode.KafkaStorageError, error.Message);
     }

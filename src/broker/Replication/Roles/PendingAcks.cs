@@ -12,7 +12,9 @@ internal sealed class PendingAcks(ReplicaHost host, ITimerScheduler timers)
         public static TimeoutDue Instance { get; } = new();
     }
 
-    /// <summary>How late a timeout may be reported for an append whose deadline is earlier than that of the appends before it.</summary>
+    /// <summary>
+    /// How late a timeout may be reported for an append whose deadline is earlier than that of the appends before it.
+    /// </summary>
     private const long MaxCheckIntervalMs = 1000;
 
     private bool _isTimerRunning;
@@ -33,7 +35,10 @@ internal sealed class PendingAcks(ReplicaHost host, ITimerScheduler timers)
 
     public void EnsureTimer()
     {
-        if (Count > 0 && !_isTimerRunning) OnTimeoutDue();
+        if (Count > 0 && !_isTimerRunning)
+        {
+            OnTimeoutDue();
+        }
     }
 
     public void OnTimeoutDue()
@@ -43,7 +48,11 @@ internal sealed class PendingAcks(ReplicaHost host, ITimerScheduler timers)
         var nextUnflushed = Unflushed.Expire(now) ?? long.MaxValue;
         var nextDeadline = Math.Min(nextUncommitted, nextUnflushed);
         _isTimerRunning = nextDeadline < long.MaxValue;
-        if (!_isTimerRunning) return;
+        if (!_isTimerRunning)
+        {
+            return;
+        }
+
         var delay = TimeSpan.FromMilliseconds(Math.Min(nextDeadline - now, MaxCheckIntervalMs));
         timers.StartSingleTimer(TimeoutDue.Instance, TimeoutDue.Instance, delay);
     }

@@ -6,17 +6,29 @@ using static Milena.Replication.ReplicaActor;
 
 namespace Milena.Replication;
 
-/// <summary>Runs one <see cref="RepairAttempt"/> at a time for a log that is damaged or may be incomplete, and keeps it from leading.</summary>
+/// <summary>
+/// Runs one <see cref="RepairAttempt"/> at a time for a log that is damaged or may be incomplete, and keeps it from
+/// leading.
+/// </summary>
 internal sealed class RepairScheduler(
-    ReplicaHost host, Replica replica, ReplicaRole role, LeaderRole leader, FollowerRole follower, ReplicaRetention retention,
-    ITimerScheduler timers, ILoggingAdapter logger)
+    ReplicaHost host,
+    Replica replica,
+    ReplicaRole role,
+    LeaderRole leader,
+    FollowerRole follower,
+    ReplicaRetention retention,
+    ITimerScheduler timers,
+    ILoggingAdapter logger)
 {
     /// <param name="Replica">Tells an attempt of this actor from one of the actor that Akka has restarted.</param>
     /// <param name="MayLeadInEpoch">The epoch of the takeover that may go on; null if there is none.</param>
     public sealed record RepairEnded(Replica Replica, int? MayLeadInEpoch, bool HasMetStartingPeer, Exception? Failure)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>How long a replica that knows of no loss waits for other replicas that it cannot read, before it leads without them.</summary>
+    /// <summary>
+    /// How long a replica that knows of no loss waits for other replicas that it cannot read, before it leads without
+    /// them.
+    /// </summary>
     private const long MaxTakeoverWaitMs = 30_000;
 
     /// <summary>How long a peer that is still starting may extend that wait.</summary>
@@ -28,7 +40,10 @@ internal sealed class RepairScheduler(
     private const long MaxRepairBackoffMs = 30_000;
     private const int MaxBackoffDoublings = 16;
 
-    /// <summary>After so many failed attempts a follower copies again. Perhaps no replica has the range, and new records need copies.</summary>
+    /// <summary>
+    /// After so many failed attempts a follower copies again. Perhaps no replica has the range, and new records need
+    /// copies.
+    /// </summary>
     private const int MaxAttemptsOutOfSync = 5;
 
     private Assign? _takeover;
@@ -47,15 +62,25 @@ internal sealed class RepairScheduler(
     private bool AllowsUncleanElection => host.Metadata.AllowsUncleanElection(replica.TopicPartition.Topic);
 
     /// <summary>
-    /// Marks the log as complete unless it must be compared with the others. A replica that shares the ISR with others has caught up by fetching.
-    /// The controller elects one that has just restarted only as the last of the ISR, and cannot know what a crash or damage has taken from it.
+    /// Marks the log as complete unless it must be compared with the others. A replica that shares the ISR with others
+    /// has caught up by fetching. The controller elects one that has just restarted only as the last of the ISR, and
+    /// cannot know what a crash or damage has taken from it.
     /// </summary>
     public void MarkCompleteIfProven(PartitionRegistration registration)
     {
         var log = replica.Log;
-        if (!IsInIsrButMayBeIncomplete(registration)) return;
-        var hasNothingToLearn = registration.Replicas.Length == 1 && ReplicaRepairs.FindLostEnd(log) is null && !log.NeedsRepair;
-        if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || hasNothingToLearn) log.MarkComplete();
+        if (!IsInIsrButMayBeIncomplete(registration))
+        {
+            return;
+        }
+
+        var hasNothingToLearn = registration.Replicas.Length == 1
+            && ReplicaRepairs.FindLostEnd(log) is null
+            && !log.NeedsRepair;
+        if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || hasNothingToLearn)
+        {
+            log.MarkComplete();
+        }
     }
 
     public bool IsInIsrButMayBeIncomplete(PartitionRegistration registration) =>
@@ -80,10 +105,22 @@ internal sealed class RepairScheduler(
     {
         // The log has found a fault, or a check has already cleared it.
         role.NotifyChanged();
-        if (_isRepairing || role.IsOffline) return;
-        // A paused follower makes an attempt even if retention has removed the damage, because the attempt's end resumes it.
-        if (PendingTakeover is null && !_isFollowerPaused && !replica.Log.NeedsRepair) return;
-        if (host.Metadata.RegistrationOf(replica.Id) is not { } registration) return;
+        if (_isRepairing || role.IsOffline)
+        {
+            return;
+        }
+
+        // A paused follower makes an attempt even if retention has removed the damage, because the attempt's end
+        // resumes it.
+        if (PendingTakeover is null && !_isFollowerPaused && !replica.Log.NeedsRepair)
+        {
+            return;
+        }
+
+        if (host.Metadata.RegistrationOf(replica.Id) is not { } registration)
+        {
+            return;
+        }
 
         _isRepairing = true;
         // The leader is asked first, because it has the most records.
@@ -102,7 +139,11 @@ internal sealed class RepairScheduler(
     /// <returns>The assignment to take now, if a takeover has succeeded.</returns>
     public Assign? OnRepairEnded(RepairEnded ended)
     {
-        if (ended.Replica != replica) return null;
+        if (ended.Replica != replica)
+        {
+            return null;
+        }
+
         _isRepairing = false;
         role.NotifyChanged();
         if (ended.Failure is { } failure && !host.Repairs.Stopping.IsCancellationRequested)
@@ -138,10 +179,16 @@ internal sealed class RepairScheduler(
         return null;
     }
 
-    /// <summary>A damaged leader hands over to an in-sync replica. A damaged follower leaves the ISR, so that it is not elected.</summary>
+    /// <summary>
+    /// A damaged leader hands over to an in-sync replica. A damaged follower leaves the ISR, so that it is not elected.
+    /// </summary>
     public void StepDownIfDamaged()
     {
-        if (PendingTakeover is not null || role.IsOffline || !replica.Log.Damage.Any()) return;
+        if (PendingTakeover is not null || role.IsOffline || !replica.Log.Damage.Any())
+        {
+            return;
+        }
+
         if (role.IsLeader)
         {
             // Followers that have not passed the damage never will, so they are not waited for.
@@ -158,8 +205,16 @@ internal sealed class RepairScheduler(
     {
         try
         {
-            if (change.Log != replica.Log || role.IsOffline) return;
-            if (change.TakeoverEpoch is { } epoch && epoch != PendingTakeover?.Registration.LeaderEpoch) return;
+            if (change.Log != replica.Log || role.IsOffline)
+            {
+                return;
+            }
+
+            if (change.TakeoverEpoch is { } epoch && epoch != PendingTakeover?.Registration.LeaderEpoch)
+            {
+                return;
+            }
+
             await retention.TruncateAsync(change.Change);
             host.Fetchers.ReportLogStart(replica);
             role.WakeAll();

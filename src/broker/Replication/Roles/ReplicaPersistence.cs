@@ -3,12 +3,16 @@ using Akka.Persistence;
 
 namespace Milena.Replication;
 
-/// <summary>A replica actor's persistent state: how it is recovered, changed and published as <see cref="Replica.History"/>.</summary>
+/// <summary>
+/// A replica actor's persistent state: how it is recovered, changed and published as <see cref="Replica.History"/>.
+/// </summary>
 internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, ILoggingAdapter logger)
 {
     private readonly ReplicaHistory _headAtStart = ReplicaFactJournal.GetCurrentHistory(replica.Log);
 
-    /// <summary>The state that events are applied to. Decisions read the published <see cref="Replica.History"/>.</summary>
+    /// <summary>
+    /// The state that events are applied to. Decisions read the published <see cref="Replica.History"/>.
+    /// </summary>
     private ReplicaHistory _state = ReplicaHistory.Empty;
 
     public void Apply(ReplicaFact fact) => _state = _state.Apply(fact);
@@ -17,7 +21,8 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
     {
         // A replay does not describe this log if it was empty (the journal did not find the log), or if the previous
         // actor's last write arrived during it. Nothing is published then, so the state starts from the journal's head.
-        var isReplayValid = actor.LastSequenceNr > 0 && ReplicaFactJournal.GetCurrentHistory(replica.Log) == _headAtStart;
+        var isReplayValid = actor.LastSequenceNr > 0
+            && ReplicaFactJournal.GetCurrentHistory(replica.Log) == _headAtStart;
         if (isReplayValid)
         {
             VerifyAndPublishState(_headAtStart);
@@ -36,15 +41,21 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
         });
     }
 
-    /// <summary>Persists what the log has already done, and then continues. Other commands are handled meanwhile.</summary>
+    /// <summary>
+    /// Persists what the log has already done, and then continues. Other commands are handled meanwhile.
+    /// </summary>
     public void PersistInBackground(ReplicaFact fact, Action then) => actor.PersistAsync(fact, _ => then());
 
-    /// <summary>The files win over a state that contradicts them, because a truncation by wrong epochs would remove committed records.</summary>
+    /// <summary>
+    /// The files win over a state that contradicts them, because a truncation by wrong epochs would remove committed
+    /// records.
+    /// </summary>
     private void VerifyAndPublishState(ReplicaHistory head)
     {
         if (_state.LogStartOffset != head.LogStartOffset || !_state.Epochs.Starts.SequenceEqual(head.Epochs.Starts))
         {
-            logger.Warning("{0}: the journal gives other leader epochs or another log start offset than the log's files; the files are used",
+            logger.Warning(
+                "{0}: the journal gives other leader epochs or another log start offset than the log's files; the files are used",
                 replica.TopicPartition);
             _state = head;
         }

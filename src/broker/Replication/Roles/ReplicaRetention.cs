@@ -6,15 +6,24 @@ using static Milena.Replication.ReplicaActor;
 
 namespace Milena.Replication;
 
-/// <summary>Moves a replica's log start offset (by DeleteRecords, after its leader, by retention), and deletes removed segments' files.</summary>
+/// <summary>
+/// Moves a replica's log start offset (by DeleteRecords, after its leader, by retention), and deletes removed segments'
+/// files.
+/// </summary>
 internal sealed class ReplicaRetention(
-    ReplicaHost host, Replica replica, ReplicaRole role, ReplicaPersistence persistence, ITimerScheduler timers, ILoggingAdapter logger)
+    ReplicaHost host,
+    Replica replica,
+    ReplicaRole role,
+    ReplicaPersistence persistence,
+    ITimerScheduler timers,
+    ILoggingAdapter logger)
 {
     /// <summary>
-    /// A follower's flush before a move of the log start has ended. The leader of that epoch starts at <c>Offset</c>; the log ended at
-    /// <c>FlushedEnd</c> when the flush was started.
+    /// A follower's flush before a move of the log start has ended. The leader of that epoch starts at <c>Offset</c>;
+    /// the log ended at <c>FlushedEnd</c> when the flush was started.
     /// </summary>
-    public sealed record FlushedForStart(long Offset, int LeaderEpoch, long FlushedEnd) : INoSerializationVerificationNeeded;
+    public sealed record FlushedForStart(long Offset, int LeaderEpoch, long FlushedEnd)
+        : INoSerializationVerificationNeeded;
 
     /// <summary>Delete the files of segments whose <c>file.delete.delay.ms</c> is over.</summary>
     public sealed record DeleteFilesDue : INoSerializationVerificationNeeded;
@@ -29,8 +38,9 @@ internal sealed class ReplicaRetention(
     private bool _isFlushingForStart;
 
     /// <summary>
-    /// Internal topics are flushed before their start moves. A coordinator deletes records when later records in the same log replace them. The new
-    /// start is durable at once, so the later records must be durable first, or a power cut would lose both.
+    /// Internal topics are flushed before their start moves. A coordinator deletes records when later records in the
+    /// same log replace them. The new start is durable at once, so the later records must be durable first, or a power
+    /// cut would lose both.
     /// </summary>
     private bool FlushesBeforeStartMoves => TopicNames.IsInternal(replica.TopicPartition.Topic);
 
@@ -80,7 +90,11 @@ internal sealed class ReplicaRetention(
 
     public void FollowLogStart(long logStartOffset)
     {
-        if (logStartOffset <= replica.History.LogStartOffset || _isFlushingForStart) return;
+        if (logStartOffset <= replica.History.LogStartOffset || _isFlushingForStart)
+        {
+            return;
+        }
+
         if (FlushesBeforeStartMoves)
         {
             _isFlushingForStart = true;
@@ -95,8 +109,13 @@ internal sealed class ReplicaRetention(
     public void OnFlushedForStart(FlushedForStart flushed)
     {
         _isFlushingForStart = false;
-        if (!role.CanFollowInEpoch(flushed.LeaderEpoch) || replica.Log.RecoveryPoint < flushed.FlushedEnd) return;
-        role.RunDiskOperation("its start cannot be moved", () => MoveStartAsFollower(Math.Min(flushed.Offset, replica.HighWatermark)));
+        if (!role.CanFollowInEpoch(flushed.LeaderEpoch) || replica.Log.RecoveryPoint < flushed.FlushedEnd)
+        {
+            return;
+        }
+
+        role.RunDiskOperation(
+            "its start cannot be moved", () => MoveStartAsFollower(Math.Min(flushed.Offset, replica.HighWatermark)));
     }
 
     public void OnApplyRetention() => role.RunDiskOperation("retention failed", () =>
@@ -105,24 +124,38 @@ internal sealed class ReplicaRetention(
         replica.Log.ExpireProducers();
         // Retention may have sealed a segment.
         host.Logs.FlushIfDue(replica.Log);
-        if (deletedSegments == 0) return;
+        if (deletedSegments == 0)
+        {
+            return;
+        }
+
         ScheduleFileDeletion();
         // An idle follower's fetches do not name the partition, and its leader may wait for this start.
         host.Fetchers.ReportLogStart(replica);
         role.WakeAll();
-        logger.Info("{0}: retention deleted {1} segments, the log starts at {2}", replica.TopicPartition, deletedSegments, replica.Log.LogStartOffset);
+        logger.Info(
+            "{0}: retention deleted {1} segments, the log starts at {2}",
+            replica.TopicPartition,
+            deletedSegments,
+            replica.Log.LogStartOffset);
     });
 
-    public void OnDeleteFilesDue() => role.RunDiskOperation("old segments cannot be deleted", () => replica.Log.DeleteFilesDue());
+    public void OnDeleteFilesDue() =>
+        role.RunDiskOperation("old segments cannot be deleted", () => replica.Log.DeleteFilesDue());
 
-    /// <summary>Changes the log durably on a disk thread, and schedules the deletion of the segments that the change has removed.</summary>
+    /// <summary>
+    /// Changes the log durably on a disk thread, and schedules the deletion of the segments that the change has
+    /// removed.
+    /// </summary>
     public async Task TruncateAsync(Action<Log> truncation)
     {
         await host.Logs.TruncateAsync(replica.Log, truncation);
         ScheduleFileDeletion();
     }
 
-    /// <summary>The files of a removed segment are deleted after a delay, because readers may still need them.</summary>
+    /// <summary>
+    /// The files of a removed segment are deleted after a delay, because readers may still need them.
+    /// </summary>
     public void ScheduleFileDeletion()
     {
         var delayMs = Math.Min(replica.Log.Settings.FileDeleteDelayMs, MaxTimerMs);
@@ -132,20 +165,39 @@ internal sealed class ReplicaRetention(
 
     private ErrorCode ValidateLogStartMove(long offset)
     {
-        if (!role.IsLeader) return replica.CheckLeader(currentLeaderEpoch: -1);
+        if (!role.IsLeader)
+        {
+            return replica.CheckLeader(currentLeaderEpoch: -1);
+        }
+
         // The handler rejects the request with the reason, once its metadata and this replica agree.
-        if (role.Mirror is not null) return ErrorCode.NotLeaderOrFollower;
-        if (offset < 0 || offset > replica.HighWatermark) return ErrorCode.OffsetOutOfRange;
+        if (role.Mirror is not null)
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
+        if (offset < 0 || offset > replica.HighWatermark)
+        {
+            return ErrorCode.OffsetOutOfRange;
+        }
+
         return ErrorCode.None;
     }
 
-    /// <summary>Flushes the log, then sends the actor the message. The recovery point shows whether the flush succeeded.</summary>
-    private void FlushThenSend(object message) => host.Logs.FlushAsync(replica.Log).PipeTo(replica.Actor, success: () => message);
+    /// <summary>
+    /// Flushes the log, then sends the actor the message. The recovery point shows whether the flush succeeded.
+    /// </summary>
+    private void FlushThenSend(object message) =>
+        host.Logs.FlushAsync(replica.Log).PipeTo(replica.Actor, success: () => message);
 
     private void MoveStartAsFollower(long logStartOffset)
     {
         var error = replica.Log.AdvanceLogStartOffset(logStartOffset);
-        if (error != ErrorCode.None) return;
+        if (error != ErrorCode.None)
+        {
+            return;
+        }
+
         ScheduleFileDeletion();
         // Report the new start to the leader only when it is durable, so that no crash brings the deleted records back.
         if (replica.Log.PersistedStartOffset >= logStartOffset)

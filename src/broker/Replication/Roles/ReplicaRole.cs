@@ -6,7 +6,10 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>A replica changes freely between follower, pending leader and leader. It serves nothing again once it is offline or stopped.</summary>
+/// <summary>
+/// A replica changes freely between follower, pending leader and leader. It serves nothing again once it is offline or
+/// stopped.
+/// </summary>
 internal enum ReplicaState
 {
     /// <summary>The actor has started, and has no assignment yet.</summary>
@@ -15,7 +18,10 @@ internal enum ReplicaState
     /// <summary>Another broker leads, or none.</summary>
     Follower,
 
-    /// <summary>Elected, but waits for the controller to learn its directory, for tiered storage, or for a comparison with other replicas.</summary>
+    /// <summary>
+    /// Elected, but waits for the controller to learn its directory, for tiered storage, or for a comparison with other
+    /// replicas.
+    /// </summary>
     PendingLeader,
 
     Leader,
@@ -27,7 +33,9 @@ internal enum ReplicaState
     Stopped,
 }
 
-/// <summary>The state machine of a replica: its <see cref="ReplicaState"/>, and what each transition ends, publishes and wakes.</summary>
+/// <summary>
+/// The state machine of a replica: its <see cref="ReplicaState"/>, and what each transition ends, publishes and wakes.
+/// </summary>
 internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks acks, ILoggingAdapter logger)
 {
     /// <summary>The high watermark at the last check of the invariants while this replica led.</summary>
@@ -44,8 +52,10 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     public int Epoch => replica.Leadership.Epoch;
     public bool IsLeader => State == ReplicaState.Leader;
     public bool IsOffline => State == ReplicaState.Offline;
-    public bool HasDiskFailed => replica.Log.HasDiskFailed || host.LogDirectories.IsOffline(Path.GetDirectoryName(replica.Log.Folder)!);
-    public bool FollowsLeader => State == ReplicaState.Follower && replica.Leadership.Leader != PartitionRegistration.NoLeader;
+    public bool HasDiskFailed =>
+        replica.Log.HasDiskFailed || host.LogDirectories.IsOffline(Path.GetDirectoryName(replica.Log.Folder)!);
+    public bool FollowsLeader =>
+        State == ReplicaState.Follower && replica.Leadership.Leader != PartitionRegistration.NoLeader;
 
     /// <summary>Whether the replica is online and does not lead in this epoch, which is its current one.</summary>
     public bool CanFollowInEpoch(int leaderEpoch) => !IsLeader && !IsOffline && Epoch == leaderEpoch;
@@ -58,14 +68,19 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         WakeAll();
     }
 
-    /// <summary>Gives the replica a role, so that it can be retired, but serves nothing yet. Producers' batches wait for a moment.</summary>
+    /// <summary>
+    /// Gives the replica a role, so that it can be retired, but serves nothing yet. Producers' batches wait for a
+    /// moment.
+    /// </summary>
     public void BecomePendingLeader(int epoch)
     {
         StopLeadingAndFollowing();
         EnterState(ReplicaState.PendingLeader, PartitionRegistration.NoLeader, epoch);
     }
 
-    /// <param name="prepare">Runs when the former role has ended, and before requests can see that this replica leads.</param>
+    /// <param name="prepare">
+    /// Runs when the former role has ended, and before requests can see that this replica leads.
+    /// </param>
     public void BecomeLeader(PartitionLeader leader, Action prepare)
     {
         StopLeadingAndFollowing();
@@ -95,7 +110,11 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     /// <summary>The actor has ended. A leader leaves its ISR state for the replica's next actor.</summary>
     public void Stop()
     {
-        if (Leader is { } leader) host.Directory.SaveInterrupted(replica.Id, leader.Interrupt());
+        if (Leader is { } leader)
+        {
+            host.Directory.SaveInterrupted(replica.Id, leader.Interrupt());
+        }
+
         StopLeadingAndFollowing();
         EnterStopped(ErrorCode.NotLeaderOrFollower);
     }
@@ -116,7 +135,11 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     /// <summary>Runs the action unless the replica is offline. A disk error takes the replica offline.</summary>
     public void RunDiskOperation(string failure, Action action)
     {
-        if (IsOffline) return;
+        if (IsOffline)
+        {
+            return;
+        }
+
         try
         {
             action();
@@ -128,7 +151,8 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     }
 
     /// <summary>
-    /// Wakes all waiting fetches after the role or the log start offset has changed. Followers learn of the change from their next response.
+    /// Wakes all waiting fetches after the role or the log start offset has changed. Followers learn of the change from
+    /// their next response.
     /// </summary>
     public void WakeAll()
     {
@@ -159,7 +183,8 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     {
         if (Invariant.Enabled)
         {
-            Invariant.Check(State is not (ReplicaState.Offline or ReplicaState.Stopped) || state == ReplicaState.Offline);
+            Invariant.Check(
+                State is not (ReplicaState.Offline or ReplicaState.Stopped) || state == ReplicaState.Offline);
             Invariant.Check(epoch >= Epoch);
         }
 
@@ -167,7 +192,10 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         replica.Leadership = new Leadership(leader, epoch, IsLeader, IsOffline);
         host.Directory.Add(replica);
         // Before its first role, the replica was not in the directory, and so may have missed this message.
-        if (replica.Log.IsInterrupted) replica.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);
+        if (replica.Log.IsInterrupted)
+        {
+            replica.Actor.Tell(new ReplicaActor.LogInterrupted(), ActorRefs.NoSender);
+        }
     }
 
     private void EnterStopped(ErrorCode pendingAppendsError)

@@ -3,11 +3,14 @@ using Milena.Storage;
 
 namespace Milena.Replication;
 
-/// <summary>The grace period after a leader has taken over or rejected a batch, in which a gap in a producer's sequence is no error yet.</summary>
+/// <summary>
+/// The grace period after a leader has taken over or rejected a batch, in which a gap in a producer's sequence is no
+/// error yet.
+/// </summary>
 /// <remarks>
-/// The batch after the gap may have been in flight behind a rejected one. It gets NOT_LEADER_OR_FOLLOWER, and librdkafka sends both again in order.
-/// On OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would take a new producer epoch and resend all batches in flight, and the log could no longer
-/// recognise duplicates.
+/// The batch after the gap may have been in flight behind a rejected one. It gets NOT_LEADER_OR_FOLLOWER, and
+/// librdkafka sends both again in order. On OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would take a new producer epoch
+/// and resend all batches in flight, and the log could no longer recognise duplicates.
 /// </remarks>
 internal sealed class SequenceGapGrace(ReplicaHost host)
 {
@@ -24,8 +27,8 @@ internal sealed class SequenceGapGrace(ReplicaHost host)
     public bool Covers(ErrorCode error) => error == ErrorCode.OutOfOrderSequenceNumber && IsActive;
 
     /// <summary>
-    /// Whether the batch is within the grace period and has a gap that the log cannot see. The log accepts any first sequence from an unknown
-    /// producer, so it would store the second batch before the first.
+    /// Whether the batch is within the grace period and has a gap that the log cannot see. The log accepts any first
+    /// sequence from an unknown producer, so it would store the second batch before the first.
     /// </summary>
     public bool CoversUnknownProducer(ReadOnlySpan<byte> batch, Log log) =>
         IsActive

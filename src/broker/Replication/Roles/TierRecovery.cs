@@ -5,17 +5,20 @@ using static Milena.Replication.ReplicaActor;
 namespace Milena.Replication;
 
 /// <summary>
-/// Holds back a leader of a tiered topic whose disk was replaced. Its log must continue after the last record in the store. If it reused earlier
-/// offsets, consumers would miss the new records, and the new objects would replace the old ones.
+/// Holds back a leader of a tiered topic whose disk was replaced. Its log must continue after the last record in the
+/// store. If it reused earlier offsets, consumers would miss the new records, and the new objects would replace the old
+/// ones.
 /// </summary>
-internal sealed class TierRecovery(ReplicaHost host, Replica replica, ReplicaRole role, ReplicaRetention retention, ILoggingAdapter logger)
+internal sealed class TierRecovery(
+    ReplicaHost host, Replica replica, ReplicaRole role, ReplicaRetention retention, ILoggingAdapter logger)
 {
     /// <summary>The role that this replica takes when the store has responded.</summary>
     private Assign? _deferredAssignment;
     private bool _hasStoreResponded;
 
     /// <remarks>
-    /// If other replicas are in sync with this empty replica, the partition really is empty. In leader epoch 0 there were no records to lose.
+    /// If other replicas are in sync with this empty replica, the partition really is empty. In leader epoch 0 there
+    /// were no records to lose.
     /// </remarks>
     public bool IsNeeded(PartitionRegistration registration)
     {
@@ -47,10 +50,19 @@ internal sealed class TierRecovery(ReplicaHost host, Replica replica, ReplicaRol
     /// <returns>The assignment to take now; null if none waits. An offline replica ignores it.</returns>
     public Assign? OnStoreEnds(long endOffset)
     {
-        if (_deferredAssignment is null) return null;
+        if (_deferredAssignment is null)
+        {
+            return null;
+        }
+
         _hasStoreResponded = true;
-        if (endOffset <= 0) return _deferredAssignment;
-        logger.Warning("{0}: there are no records on this disk. The log continues at {1}, after those in tiered storage",
+        if (endOffset <= 0)
+        {
+            return _deferredAssignment;
+        }
+
+        logger.Warning(
+            "{0}: there are no records on this disk. The log continues at {1}, after those in tiered storage",
             replica.TopicPartition, endOffset);
         role.RunDiskOperation("the log cannot continue after tiered storage", () =>
         {

@@ -5,8 +5,8 @@ namespace Milena.Replication;
 /// <summary>Measures the byte rate in one direction over the last seconds, and compares it with a limit.</summary>
 /// <remarks>
 /// As in Kafka, the rate is the bytes of the last windows (<c>replication.quota.window.num</c> windows of
-/// <c>replication.quota.window.size.seconds</c>) divided by the time since the earliest began. Bytes above the limit still count: nothing more may be
-/// sent until the rate has fallen to the limit. Thread-safe.
+/// <c>replication.quota.window.size.seconds</c>) divided by the time since the earliest began. Bytes above the limit
+/// still count: nothing more may be sent until the rate has fallen to the limit. Thread-safe.
 /// </remarks>
 public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan window) : ITierLimit
 {
@@ -31,8 +31,8 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
     public bool IsExceeded => Pause > TimeSpan.Zero;
 
     /// <summary>
-    /// How long to send nothing until the rate is back at the limit; zero while it is within the limit. Rounded up to whole milliseconds,
-    /// the resolution of timers.
+    /// How long to send nothing until the rate is back at the limit; zero while it is within the limit. Rounded up to
+    /// whole milliseconds, the resolution of timers.
     /// </summary>
     public TimeSpan Pause
     {

@@ -7,10 +7,12 @@ using Milena.Settings;
 
 namespace Milena.Replication;
 
-/// <summary>Limits the bytes of throttled partitions that this broker sends as leader or fetches as follower (KIP-73).</summary>
+/// <summary>
+/// Limits the bytes of throttled partitions that this broker sends as leader or fetches as follower (KIP-73).
+/// </summary>
 /// <remarks>
-/// Only replicas that are catching up have to wait. The bytes of in-sync replicas count, but are never delayed, because a delay would remove them
-/// from the ISR. Thread-safe.
+/// Only replicas that are catching up have to wait. The bytes of in-sync replicas count, but are never delayed, because
+/// a delay would remove them from the ISR. Thread-safe.
 /// </remarks>
 public sealed class ReplicationThrottle
 {
@@ -19,7 +21,8 @@ public sealed class ReplicationThrottle
     private readonly string _rateSetting;
 
     /// <summary>A null set stands for all partitions of its topic.</summary>
-    private FrozenDictionary<string, FrozenSet<int>?> _throttledPartitionsByTopic = FrozenDictionary<string, FrozenSet<int>?>.Empty;
+    private FrozenDictionary<string, FrozenSet<int>?> _throttledPartitionsByTopic =
+        FrozenDictionary<string, FrozenSet<int>?>.Empty;
 
     private ReplicationThrottle(int brokerId, ReplicationQuota quota, string replicasSetting, string rateSetting)
     {
@@ -66,10 +69,16 @@ public sealed class ReplicationThrottle
         }
     }
 
-    /// <summary>How long an out-of-sync replica of the partition must wait from now, by the current rate; zero if it need not wait.</summary>
+    /// <summary>
+    /// How long an out-of-sync replica of the partition must wait from now, by the current rate; zero if it need not
+    /// wait.
+    /// </summary>
     public TimeSpan PauseOf(TopicPartition partition) => Counts(partition) ? Quota.Pause : TimeSpan.Zero;
 
-    /// <summary>Parses <c>partition:broker,…</c> into the partitions that are throttled on this broker; null for <c>*</c>, which means all.</summary>
+    /// <summary>
+    /// Parses <c>partition:broker,…</c> into the partitions that are throttled on this broker; null for <c>*</c>, which
+    /// means all.
+    /// </summary>
     private FrozenSet<int>? ParseThrottledPartitions(string setting)
     {
         var entries = SettingDefinition.SplitList(setting);

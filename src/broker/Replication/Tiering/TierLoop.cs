@@ -5,17 +5,20 @@ using Milena.Tier;
 
 namespace Milena.Replication;
 
-/// <summary>Repeats one kind of tiered-storage work for a few partitions or topics at a time, and continues after any failure.</summary>
+/// <summary>
+/// Repeats one kind of tiered-storage work for a few partitions or topics at a time, and continues after any failure.
+/// </summary>
 /// <param name="nameOf">Names an item in log messages.</param>
-internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Func<T, string> nameOf, TimeProvider time, ILogger logger)
+internal sealed class TierLoop<T>(
+    WatchedTierStore store, int maxConcurrency, Func<T, string> nameOf, TimeProvider time, ILogger logger)
     where T : notnull
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Items that failed although the store responds, such as a copy that cannot be read back. They are retried with growing pauses, while
-    /// the other items continue.
+    /// Items that failed although the store responds, such as a copy that cannot be read back. They are retried with
+    /// growing pauses, while the other items continue.
     /// </summary>
     private readonly ConcurrentDictionary<T, Failure> _failures = new();
     private readonly SemaphoreSlim _wakeUpSignal = new(0, 1);
@@ -41,12 +44,20 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
     /// <param name="getItems">Returns the items of a round.</param>
     /// <param name="work">Handles one item; returns true if there may be more to do at once.</param>
     /// <param name="interval">The pause between rounds, unless <see cref="WakeUp"/> is called.</param>
-    public Task RunAsync(Func<IEnumerable<T>> getItems, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped) =>
-        SupervisedLoop.Restarts((error, _) => LogFailure("anything", error)).WithBackoff(PauseAfterFailure, PauseAfterFailure, time)
+    public Task RunAsync(
+        Func<IEnumerable<T>> getItems,
+        Func<T, CancellationToken, Task<bool>> work,
+        Func<TimeSpan> interval,
+        CancellationToken stopped) =>
+        SupervisedLoop.Restarts((error, _) => LogFailure("anything", error))
+            .WithBackoff(PauseAfterFailure, PauseAfterFailure, time)
             .RunAsync(() => RunRoundsAsync(getItems, work, interval, stopped), stopped);
 
     private async Task RunRoundsAsync(
-        Func<IEnumerable<T>> getItems, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped)
+        Func<IEnumerable<T>> getItems,
+        Func<T, CancellationToken, Task<bool>> work,
+        Func<TimeSpan> interval,
+        CancellationToken stopped)
     {
         // Check the store when the node starts, not at the first copy, so that a wrong setting is reported at once.
         var probesStore = true;
@@ -77,7 +88,8 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
     }
 
     /// <returns>Whether there may be more to do at once, and whether the store has failed.</returns>
-    private async Task<(bool HasMore, bool HasFailed)> RunRoundAsync(List<T> items, Func<T, CancellationToken, Task<bool>> work, CancellationToken stopped)
+    private async Task<(bool HasMore, bool HasFailed)> RunRoundAsync(
+        List<T> items, Func<T, CancellationToken, Task<bool>> work, CancellationToken stopped)
     {
         foreach (var removedItem in _failures.Keys.Except(items))
         {
@@ -86,10 +98,12 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
 
         var hasMore = false;
         var hasFailed = false;
-        var due = items.Where(item => !_failures.TryGetValue(item, out var failure) || GetRemainingBackoff(failure) <= TimeSpan.Zero);
+        var due = items.Where(
+            item => !_failures.TryGetValue(item, out var failure) || GetRemainingBackoff(failure) <= TimeSpan.Zero);
         var options = new ParallelOptions { MaxDegreeOfParallelism = maxConcurrency, CancellationToken = stopped };
         // The loop throws only when the node stops.
-        await Parallel.ForEachAsync(due, options, ProcessItemAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Parallel.ForEachAsync(due, options, ProcessItemAsync)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var isHealthy = !hasFailed && _failures.IsEmpty;
         if (_isReported && isHealthy && !stopped.IsCancellationRequested)
         {

@@ -6,12 +6,13 @@ using Milena.Tier;
 namespace Milena.Replication;
 
 /// <summary>
-/// Copies the partitions that this broker leads to tiered storage, and deletes expired data there. The replicas' actors delete the local segments.
+/// Copies the partitions that this broker leads to tiered storage, and deletes expired data there. The replicas' actors
+/// delete the local segments.
 /// </summary>
 /// <remarks>
-/// The work runs in separate loops, a few partitions at a time, so that a slow or unreachable store delays nothing else. Segments stay in the local
-/// logs until they are copied. There are three loops that do not wait for each other: one lists what the store has for a new leader (consumers wait
-/// for that), one copies, and one removes deleted topics.
+/// The work runs in separate loops, a few partitions at a time, so that a slow or unreachable store delays nothing
+/// else. Segments stay in the local logs until they are copied. There are three loops that do not wait for each other:
+/// one lists what the store has for a new leader (consumers wait for that), one copies, and one removes deleted topics.
 /// </remarks>
 public sealed class TierMaintenance : IDisposable
 {
@@ -47,8 +48,14 @@ public sealed class TierMaintenance : IDisposable
     /// <param name="store">Disposed with this object.</param>
     /// <param name="recordTime">The clock by which records expire.</param>
     internal TierMaintenance(
-        ReplicaDirectory replicas, ControllerContact contact, ITierStore store, TierQuotas quotas, TimeSpan interval, TimeProvider time,
-        TimeProvider recordTime, ILogger logger)
+        ReplicaDirectory replicas,
+        ControllerContact contact,
+        ITierStore store,
+        TierQuotas quotas,
+        TimeSpan interval,
+        TimeProvider time,
+        TimeProvider recordTime,
+        ILogger logger)
     {
         _replicas = replicas;
         _contact = contact;
@@ -62,9 +69,12 @@ public sealed class TierMaintenance : IDisposable
             CopyLimit = quotas.Copies,
             ReadLimit = quotas.Reads,
         };
-        _listingLoop = new TierLoop<Replica>(_store, MaxConcurrentListings, replica => replica.TopicPartition.ToString(), time, logger);
-        _copyLoop = new TierLoop<Replica>(_store, MaxConcurrentCopies, replica => replica.TopicPartition.ToString(), time, logger);
-        _deletionLoop = new TierLoop<Guid>(_store, MaxConcurrentTopicDeletions, topicId => $"the deleted topic {topicId}", time, logger);
+        _listingLoop = new TierLoop<Replica>(
+            _store, MaxConcurrentListings, replica => replica.TopicPartition.ToString(), time, logger);
+        _copyLoop = new TierLoop<Replica>(
+            _store, MaxConcurrentCopies, replica => replica.TopicPartition.ToString(), time, logger);
+        _deletionLoop = new TierLoop<Guid>(
+            _store, MaxConcurrentTopicDeletions, topicId => $"the deleted topic {topicId}", time, logger);
     }
 
     /// <summary>Why the tiered storage cannot be used; null while it works.</summary>
@@ -89,18 +99,27 @@ public sealed class TierMaintenance : IDisposable
         return [.. _traffic.OrderBy(topic => topic.Key, StringComparer.Ordinal)];
     }
 
-    /// <summary>Deletes a deleted topic's objects from the store, retrying until that succeeds or the node stops.</summary>
+    /// <summary>
+    /// Deletes a deleted topic's objects from the store, retrying until that succeeds or the node stops.
+    /// </summary>
     public void Delete(Guid topicId)
     {
         _deletedTopics[topicId] = true;
         _deletionLoop.WakeUp();
     }
 
-    /// <summary>Deletes a partition's records below an offset in the store. Their objects are removed in the background.</summary>
-    /// <param name="offset">The leader of that epoch has already moved the start of its local log to this offset or above.</param>
-    /// <returns>True when no consumer gets the records any more; false when this broker no longer leads in that epoch.</returns>
+    /// <summary>
+    /// Deletes a partition's records below an offset in the store. Their objects are removed in the background.
+    /// </summary>
+    /// <param name="offset">
+    /// The leader of that epoch has already moved the start of its local log to this offset or above.
+    /// </param>
+    /// <returns>
+    /// True when no consumer gets the records any more; false when this broker no longer leads in that epoch.
+    /// </returns>
     /// <exception cref="TierStoreException">The store cannot be used.</exception>
-    public async Task<bool> DeleteBelowAsync(Replica replica, long offset, int leaderEpoch, CancellationToken cancellation)
+    public async Task<bool> DeleteBelowAsync(
+        Replica replica, long offset, int leaderEpoch, CancellationToken cancellation)
     {
         var start = new TierStart(offset, leaderEpoch);
         if (replica.Tier?.Knows(start) != true)
@@ -109,7 +128,8 @@ public sealed class TierMaintenance : IDisposable
                 .WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        return await replica.WaitWhileLeadingAsync(CheckListedOrRelist, leaderEpoch, cancellation).ConfigureAwait(false);
+        return await replica.WaitWhileLeadingAsync(CheckListedOrRelist, leaderEpoch, cancellation)
+            .ConfigureAwait(false);
 
         // A listing that was already running may lack the new start's marker, so request listings until one has it.
         bool CheckListedOrRelist()
@@ -134,8 +154,8 @@ public sealed class TierMaintenance : IDisposable
         _replicas.LeadershipChanged -= OnLeadershipChanged;
         _stopped.Cancel();
         _context.Cache.Dispose();
-        // Wait for running copies, because they read logs that are about to be closed. A copy that hangs in the store for longer then fails. Errors
-        // are ignored, because the logs must be closed in any case.
+        // Wait for running copies, because they read logs that are about to be closed. A copy that hangs in the store
+        // for longer then fails. Errors are ignored, because the logs must be closed in any case.
         Task.WhenAny(_running).Wait(StopTimeout);
         _store.Dispose();
     }
@@ -144,9 +164,15 @@ public sealed class TierMaintenance : IDisposable
     {
         _replicas.LeadershipChanged += OnLeadershipChanged;
         _running = Task.WhenAll(
-            Task.Run(() => _listingLoop.RunAsync(GetReplicasToList, ListPartitionObjectsAsync, () => _interval, _stopped.Token)),
-            Task.Run(() => _copyLoop.RunAsync(() => TieredLeaders, CopyAndExpireSegmentsAsync, GetCopyInterval, _stopped.Token)),
-            Task.Run(() => _deletionLoop.RunAsync(() => _deletedTopics.Keys, DeleteTopicObjectsAsync, () => _interval, _stopped.Token)));
+            Task.Run(
+                () => _listingLoop.RunAsync(
+                    GetReplicasToList, ListPartitionObjectsAsync, () => _interval, _stopped.Token)),
+            Task.Run(
+                () => _copyLoop.RunAsync(
+                    () => TieredLeaders, CopyAndExpireSegmentsAsync, GetCopyInterval, _stopped.Token)),
+            Task.Run(
+                () => _deletionLoop.RunAsync(
+                    () => _deletedTopics.Keys, DeleteTopicObjectsAsync, () => _interval, _stopped.Token)));
     }
 
     private IEnumerable<Replica> GetReplicasToList()
@@ -176,21 +202,24 @@ public sealed class TierMaintenance : IDisposable
         }
     }
 
-    private IEnumerable<Replica> TieredLeaders => _replicas.All.Where(replica => replica.Log.Settings.RemoteStorageEnable && replica.Leadership.IsLeader);
+    private IEnumerable<Replica> TieredLeaders =>
+        _replicas.All.Where(replica => replica.Log.Settings.RemoteStorageEnable && replica.Leadership.IsLeader);
 
     /// <summary>Lists the objects that the store has for a partition.</summary>
     private async Task<bool> ListPartitionObjectsAsync(Replica replica, CancellationToken cancellation)
     {
         if (replica.WaitsForStore)
         {
-            var end = await TieredPartition.FindEndAsync(_context, replica.Id.TopicId, replica.Id.Partition, cancellation).ConfigureAwait(false);
+            var end = await TieredPartition.FindEndAsync(
+                _context, replica.Id.TopicId, replica.Id.Partition, cancellation).ConfigureAwait(false);
             replica.Actor.Tell(new ReplicaActor.StoreEnds(end), ActorRefs.NoSender);
         }
 
         if (replica.Leadership is { IsLeader: true } leadership)
         {
             replica.Tier = await TieredPartition.OpenAsync(
-                _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log, replica.Waiters.Wake, cancellation)
+                _context, replica.Id.TopicId, replica.Id.Partition, leadership.Epoch, replica.Log,
+                replica.Waiters.Wake, cancellation)
                 .ConfigureAwait(false);
             replica.Waiters.Wake();
             _replicas.Changed.Notify();
@@ -208,7 +237,8 @@ public sealed class TierMaintenance : IDisposable
         _copiesInFlight[replica] = true;
         try
         {
-            // Do nothing without quorum contact: a leader that was replaced could delete objects that its successor must keep.
+            // Do nothing without quorum contact: a leader that was replaced could delete objects that its successor
+            // must keep.
             if (_contact.IsLost || _deletedTopics.ContainsKey(replica.Id.TopicId))
             {
                 return false;
@@ -232,7 +262,8 @@ public sealed class TierMaintenance : IDisposable
             }
             catch (InvalidDataException) when (!_contact.IsLost)
             {
-                // A locally damaged segment is never copied, but the partition's objects in the store must still expire.
+                // A locally damaged segment is never copied, but the partition's objects in the store must still
+                // expire.
                 await tier.ExpireAsync(replica.Log, cancellation).ConfigureAwait(false);
                 throw;
             }
@@ -252,17 +283,24 @@ public sealed class TierMaintenance : IDisposable
 
     private async Task<bool> DeleteTopicObjectsAsync(Guid topicId, CancellationToken cancellation)
     {
-        // No new copy starts for a deleted topic. Wait for the running copies, because their objects would be left behind.
+        // No new copy starts for a deleted topic. Wait for the running copies, because their objects would be left
+        // behind.
         while (_copiesInFlight.Keys.Any(replica => replica.Id.TopicId == topicId))
         {
             await Task.Delay(PauseForCopies, _time, cancellation).ConfigureAwait(false);
         }
 
-        var storedObjects = await _context.Store.ListAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
+        var storedObjects =
+            await _context.Store.ListAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
         await Parallel.ForEachAsync(
             storedObjects,
-            new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentObjectDeletions, CancellationToken = cancellation },
-            async (storedObject, token) => await _context.Store.DeleteAsync(storedObject.Name, token).ConfigureAwait(false)).ConfigureAwait(false);
+            new ParallelOptions
+            {
+                MaxDegreeOfParallelism = MaxConcurrentObjectDeletions,
+                CancellationToken = cancellation,
+            },
+            async (storedObject, token) =>
+                await _context.Store.DeleteAsync(storedObject.Name, token).ConfigureAwait(false)).ConfigureAwait(false);
         _deletedTopics.TryRemove(topicId, out _);
         return false;
     }

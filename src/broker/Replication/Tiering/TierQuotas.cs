@@ -8,10 +8,18 @@ namespace Milena.Replication;
 internal sealed class TierQuotas(ConfigResolver configs, TimeProvider time)
 {
     public ReplicationQuota Copies { get; } =
-        CreateQuota(configs, time, "remote.log.manager.copy.quota.window.num", "remote.log.manager.copy.quota.window.size.seconds");
+        CreateQuota(
+            configs,
+            time,
+            "remote.log.manager.copy.quota.window.num",
+            "remote.log.manager.copy.quota.window.size.seconds");
 
     public ReplicationQuota Reads { get; } =
-        CreateQuota(configs, time, "remote.log.manager.fetch.quota.window.num", "remote.log.manager.fetch.quota.window.size.seconds");
+        CreateQuota(
+            configs,
+            time,
+            "remote.log.manager.fetch.quota.window.num",
+            "remote.log.manager.fetch.quota.window.size.seconds");
 
     /// <summary>Applies the settings of a committed image.</summary>
     public void ApplySettings(MetadataImage image)
@@ -20,7 +28,8 @@ internal sealed class TierQuotas(ConfigResolver configs, TimeProvider time)
         Reads.BytesPerSecond = GetLongSetting(configs, image, "remote.log.manager.fetch.max.bytes.per.second");
     }
 
-    private static ReplicationQuota CreateQuota(ConfigResolver configs, TimeProvider time, string countSetting, string sizeSetting)
+    private static ReplicationQuota CreateQuota(
+        ConfigResolver configs, TimeProvider time, string countSetting, string sizeSetting)
     {
         var windowCount = (int)GetLongSetting(configs, MetadataImage.Empty, countSetting);
         var windowSeconds = GetLongSetting(configs, MetadataImage.Empty, sizeSetting);

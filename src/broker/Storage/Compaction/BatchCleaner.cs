@@ -5,19 +5,27 @@ namespace Milena.Storage;
 
 /// <summary>Decides which records of a batch are kept, and rewrites the batch if some are removed.</summary>
 /// <remarks>
-/// A batch always keeps its base offset, last offset, sequences and leader epoch. The first pass that sees a tombstone, or the marker of a
-/// transaction without records, writes the delete horizon into the batch, in place of the base timestamp (KIP-534). That is the time from which they
-/// may be removed. So both stay for <c>delete.retention.ms</c>, and a consumer that reads the whole log within that time sees every deletion.
+/// A batch always keeps its base offset, last offset, sequences and leader epoch. The first pass that sees a tombstone,
+/// or the marker of a transaction without records, writes the delete horizon into the batch, in place of the base
+/// timestamp (KIP-534). That is the time from which they may be removed. So both stay for <c>delete.retention.ms</c>,
+/// and a consumer that reads the whole log within that time sees every deletion.
 /// </remarks>
 /// <param name="purgesBelow">From this offset on, tombstones and markers are kept regardless of their age.</param>
 /// <param name="purgedBefore">The log's <see cref="Log.PurgedOffset"/> when the pass began.</param>
 internal sealed class BatchCleaner(
-    OffsetMap map, CleanerTransactions transactions, LastBatches lastBatches, long nowMs, long deleteRetentionMs, long purgesBelow,
+    OffsetMap map,
+    CleanerTransactions transactions,
+    LastBatches lastBatches,
+    long nowMs,
+    long deleteRetentionMs,
+    long purgesBelow,
     long purgedBefore) : IDisposable
 {
     private readonly PooledBytes _keptRecords = new(64 << 10);
     private readonly PooledBytes _output = new(64 << 10);
-    private readonly long _deleteHorizonMs = deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
+    private readonly long _deleteHorizonMs = deleteRetentionMs > long.MaxValue - nowMs
+        ? long.MaxValue
+        : nowMs + deleteRetentionMs;
 
     /// <summary>Whether tombstones never expire. Markers still do.</summary>
     public bool KeepsTombstones { get; init; }
@@ -26,21 +34,48 @@ internal sealed class BatchCleaner(
     public long PurgedOffset { get; private set; }
 
     /// <param name="keepsIfEmpty">Keep the batch even if it has no records left.</param>
-    /// <param name="abortedTransaction">The aborted transaction that the batch ends, if any, for the transaction index.</param>
+    /// <param name="abortedTransaction">
+    /// The aborted transaction that the batch ends, if any, for the transaction index.
+    /// </param>
     /// <returns>The cleaned batch, valid until the next call; empty if the batch is removed.</returns>
     /// <exception cref="InvalidDataException">The records cannot be read.</exception>
-    public ReadOnlySpan<byte> Clean(in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsIfEmpty, out AbortedTransaction? abortedTransaction)
+    public ReadOnlySpan<byte> Clean(
+        in RecordBatchHeader header,
+        ReadOnlySpan<byte> batch,
+        bool keepsIfEmpty,
+        out AbortedTransaction? abortedTransaction)
     {
         abortedTransaction = null;
-        if (header.RecordCount == 0) return DropAllRecords(header, keepsIfEmpty);
-        if (header.IsControl) return CleanMarker(header, batch, keepsIfEmpty, out abortedTransaction);
+        if (header.RecordCount == 0)
+        {
+            return DropAllRecords(header, keepsIfEmpty);
+        }
+
+        if (header.IsControl)
+        {
+            return CleanMarker(header, batch, keepsIfEmpty, out abortedTransaction);
+        }
+
         transactions.OnRecords(header);
-        if (transactions.IsAborted(header)) return DropAllRecords(header, keepsIfEmpty);
+        if (transactions.IsAborted(header))
+        {
+            return DropAllRecords(header, keepsIfEmpty);
+        }
+
         // Keep batches above the range of the map: their records may be newer than those in the map.
-        if (header.BaseOffset > map.LatestOffset) return batch;
+        if (header.BaseOffset > map.LatestOffset)
+        {
+            return batch;
+        }
+
         var records = batch[RecordBatchHeader.Size..];
-        if (header.Codec == CompressionCodec.None) return CleanRecords(header, batch, records, keepsIfEmpty);
-        if (!Compression.TryDecompress(header.Codec, records, Compression.MaxDecompressedBound, out var decompressed, out var reason))
+        if (header.Codec == CompressionCodec.None)
+        {
+            return CleanRecords(header, batch, records, keepsIfEmpty);
+        }
+
+        if (!Compression.TryDecompress(
+            header.Codec, records, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
             throw new InvalidDataException(reason);
         }
@@ -57,29 +92,42 @@ internal sealed class BatchCleaner(
         header.HasDeleteHorizon && nowMs >= header.BaseTimestamp && header.LastOffset < purgesBelow;
 
     private ReadOnlySpan<byte> CleanMarker(
-        scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsIfEmpty, out AbortedTransaction? abortedTransaction)
+        scoped in RecordBatchHeader header,
+        ReadOnlySpan<byte> batch,
+        bool keepsIfEmpty,
+        out AbortedTransaction? abortedTransaction)
     {
         abortedTransaction = null;
-        if (!EndTransactionMarker.TryRead(batch, out _)) return batch;
+        if (!EndTransactionMarker.TryRead(batch, out _))
+        {
+            return batch;
+        }
+
         var hasTransactionRecords = transactions.OnMarker(header, out abortedTransaction);
         if (hasTransactionRecords || lastBatches.Contains(header))
         {
             return batch;
         }
 
-        // Removing a marker must raise the purged offset, because only then does a copy of the log notice the removal. A marker may outlive later
-        // tombstones, and a copy that has adopted their purged offset may hold records of the marker's transaction.
+        // Removing a marker must raise the purged offset, because only then does a copy of the log notice the removal.
+        // A marker may outlive later tombstones, and a copy that has adopted their purged offset may hold records of
+        // the marker's transaction.
         if (CanPurge(header) && purgedBefore < purgesBelow)
         {
             PurgedOffset = Math.Max(header.NextOffset, purgedBefore + 1);
             return DropAllRecords(header, keepsIfEmpty);
         }
-        if (header.HasDeleteHorizon) return batch;
+        if (header.HasDeleteHorizon)
+        {
+            return batch;
+        }
+
         CopyWithShiftedTimestamps(batch[RecordBatchHeader.Size..], header.BaseTimestamp - _deleteHorizonMs);
         return BuildBatch(header, header.RecordCount, header.MaxTimestamp, hasHorizon: true);
     }
 
-    private ReadOnlySpan<byte> CleanRecords(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> records, bool keepsIfEmpty)
+    private ReadOnlySpan<byte> CleanRecords(
+        scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> records, bool keepsIfEmpty)
     {
         var kept = FilterRecords(header, records);
         if (kept.Count == 0)
@@ -100,7 +148,9 @@ internal sealed class BatchCleaner(
             CopyWithShiftedTimestamps(source, header.BaseTimestamp - _deleteHorizonMs);
         }
 
-        var maxTimestamp = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : kept.MaxTimestamp;
+        var maxTimestamp = header.TimestampType == TimestampType.LogAppendTime
+            ? header.MaxTimestamp
+            : kept.MaxTimestamp;
         return BuildBatch(header, kept.Count, maxTimestamp, hasHorizon: header.HasDeleteHorizon || setsHorizon);
     }
 
@@ -152,7 +202,8 @@ internal sealed class BatchCleaner(
     }
 
     /// <summary>False for a record without a key, which was written before the topic became compacted.</summary>
-    private bool IsLatestOfKey(in RecordView record, long offset) => record.HasKey && offset >= map.GetOffset(record.Key);
+    private bool IsLatestOfKey(in RecordView record, long offset) =>
+        record.HasKey && offset >= map.GetOffset(record.Key);
 
     /// <summary>Copies records and shifts their timestamp deltas, for a batch whose base timestamp changes.</summary>
     /// <remarks>
@@ -183,22 +234,35 @@ internal sealed class BatchCleaner(
             _keptRecords.Advance(written);
             _keptRecords.Append(otherFields);
         }
-        if (reader.Failed) throw new InvalidDataException("a malformed record");
+        if (reader.Failed)
+        {
+            throw new InvalidDataException("a malformed record");
+        }
     }
 
     private ReadOnlySpan<byte> DropAllRecords(scoped in RecordBatchHeader header, bool keepsIfEmpty)
     {
         var isLastOfProducer = lastBatches.Contains(header);
-        if (isLastOfProducer && !header.IsControl) transactions.OnRecords(header);
-        if (!isLastOfProducer && !keepsIfEmpty) return default;
+        if (isLastOfProducer && !header.IsControl)
+        {
+            transactions.OnRecords(header);
+        }
+
+        if (!isLastOfProducer && !keepsIfEmpty)
+        {
+            return default;
+        }
+
         var empty = header with
         {
-            Attributes = (short)(header.Attributes & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.DeleteHorizonBit)),
+            Attributes = (short)(header.Attributes
+                & ~(RecordBatchHeader.CodecMask | RecordBatchHeader.DeleteHorizonBit)),
             BaseTimestamp = header.MaxTimestamp,
         };
         if (!isLastOfProducer)
         {
-            // This batch is kept only for its offsets. Clear its producer, because a transactional batch would keep its marker from being removed.
+            // This batch is kept only for its offsets. Clear its producer, because a transactional batch would keep its
+            // marker from being removed.
             empty = empty with
             {
                 Attributes = (short)(header.Attributes & RecordBatchHeader.TimestampTypeBit),
@@ -211,12 +275,17 @@ internal sealed class BatchCleaner(
     }
 
     /// <summary>Builds a batch from the header and the records in <see cref="_keptRecords"/>.</summary>
-    private ReadOnlySpan<byte> BuildBatch(scoped in RecordBatchHeader header, int recordCount, long maxTimestamp, bool hasHorizon)
+    private ReadOnlySpan<byte> BuildBatch(
+        scoped in RecordBatchHeader header, int recordCount, long maxTimestamp, bool hasHorizon)
     {
         _output.Clear();
         _output.Free(RecordBatchHeader.Size);
         _output.Advance(RecordBatchHeader.Size);
-        if (recordCount > 0) Compression.Compress(header.Codec, Compression.DefaultLevel(header.Codec), _keptRecords.Span, _output);
+        if (recordCount > 0)
+        {
+            Compression.Compress(header.Codec, Compression.DefaultLevel(header.Codec), _keptRecords.Span, _output);
+        }
+
         var batch = _output.Span;
         var newHeader = header with
         {
@@ -239,5 +308,6 @@ internal sealed class BatchCleaner(
     }
 
     /// <param name="HasMappedTombstone">Whether a kept tombstone lies within the range of the offset map.</param>
-    private readonly record struct KeptRecords(int Count, long MaxTimestamp, bool HasMappedTombstone, bool IsWholeBatch);
+    private readonly record struct KeptRecords(
+        int Count, long MaxTimestamp, bool HasMappedTombstone, bool IsWholeBatch);
 }

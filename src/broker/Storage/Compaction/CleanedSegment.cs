@@ -14,15 +14,22 @@ internal sealed class CleanedSegment : IDisposable
     /// <param name="pending">A write buffer, borrowed until this object is disposed.</param>
     /// <param name="baseOffset">Null for that of <paramref name="first"/>.</param>
     public CleanedSegment(
-        LogEnvironment environment, Segment first, int indexIntervalBytes, PooledBytes pending, CleanerThrottle? throttle, long? baseOffset = null)
+        LogEnvironment environment,
+        Segment first,
+        int indexIntervalBytes,
+        PooledBytes pending,
+        CleanerThrottle? throttle,
+        long? baseOffset = null)
     {
         _indexIntervalBytes = indexIntervalBytes;
         _pending = pending;
         _throttle = throttle;
         _pending.Clear();
-        // Use a random file name: if the topic is deleted and created again meanwhile, another cleaner thread may write to the same folder.
+        // Use a random file name: if the topic is deleted and created again meanwhile, another cleaner thread may write
+        // to the same folder.
         var fileSuffix = $".{environment.NextRandom():x8}{LogFiles.CleanedSuffix}";
-        Segment = new Segment(environment.Disk, first.Folder, baseOffset ?? first.BaseOffset, first.CreatedMs, fileSuffix);
+        Segment = new Segment(
+            environment.Disk, first.Folder, baseOffset ?? first.BaseOffset, first.CreatedMs, fileSuffix);
         Segment.ResetIndexes();
         Segment.Transactions.File.MakeEmptyAndWritable();
         Segment.File.SetLength(0);
@@ -35,11 +42,18 @@ internal sealed class CleanedSegment : IDisposable
 
     public void Append(ReadOnlySpan<byte> batch)
     {
-        if (batch.Length > int.MaxValue - Size) throw new UncleanableLogException("A segment would become larger than 2 GiB.");
+        if (batch.Length > int.MaxValue - Size)
+        {
+            throw new UncleanableLogException("A segment would become larger than 2 GiB.");
+        }
+
         _ = RecordBatchHeader.TryRead(batch, out var header);
         Segment.IndexBatch(header, Size, _indexIntervalBytes);
         _pending.Append(batch);
-        if (_pending.Length >= WriteThresholdBytes) WritePending();
+        if (_pending.Length >= WriteThresholdBytes)
+        {
+            WritePending();
+        }
     }
 
     public void Append(AbortedTransaction abortedTransaction) => Segment.Transactions.Append(abortedTransaction);
@@ -52,15 +66,25 @@ internal sealed class CleanedSegment : IDisposable
         Segment.Sync();
     }
 
-    /// <summary>Deletes the files unless the swap has begun: after a swap that failed halfway, they may be the only copy of the records.</summary>
+    /// <summary>
+    /// Deletes the files unless the swap has begun: after a swap that failed halfway, they may be the only copy of the
+    /// records.
+    /// </summary>
     public void Dispose()
     {
-        if (Segment.Path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal)) Segment.Discard();
+        if (Segment.Path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal))
+        {
+            Segment.Discard();
+        }
     }
 
     private void WritePending()
     {
-        if (_pending.Length == 0) return;
+        if (_pending.Length == 0)
+        {
+            return;
+        }
+
         _throttle?.Take(_pending.Length);
         Segment.Write(_pending.Span);
         Segment.Publish(Size);

@@ -12,8 +12,8 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
 
     private readonly Lock _lock = new();
 
-    // Byte counts since the start. The granted bytes follow the requested bytes at the allowed rate. A thread waits until
-    // all bytes requested before its own are granted.
+    // Byte counts since the start. The granted bytes follow the requested bytes at the allowed rate. A thread waits
+    // until all bytes requested before its own are granted.
     private double _requestedBytes;
     private double _grantedBytes;
     private long _lastGrantAt = clock.GetTimestamp();
@@ -52,10 +52,22 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
             var elapsedSeconds = clock.GetElapsedTime(_lastGrantAt, now).TotalSeconds;
             _grantedBytes = Math.Min(_requestedBytes, _grantedBytes + (elapsedSeconds * Math.Max(0, rate)));
             _lastGrantAt = now;
-            if (_grantedBytes >= earlierBytes) return null;
+            if (_grantedBytes >= earlierBytes)
+            {
+                return null;
+            }
+
             var seconds = (earlierBytes - _grantedBytes) / rate;
-            if (seconds >= MaxWait.TotalSeconds) return MaxWait;
-            if (seconds >= MinWaitSeconds) return TimeSpan.FromSeconds(seconds);
+            if (seconds >= MaxWait.TotalSeconds)
+            {
+                return MaxWait;
+            }
+
+            if (seconds >= MinWaitSeconds)
+            {
+                return TimeSpan.FromSeconds(seconds);
+            }
+
             _grantedBytes = earlierBytes;
             return null;
         }

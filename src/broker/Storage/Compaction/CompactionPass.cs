@@ -8,45 +8,64 @@ namespace Milena.Storage;
 internal readonly record struct CleaningReport(long Until, long BytesBefore, long BytesAfter, bool IsWhole);
 
 /// <summary>
-/// One compaction pass over one log. It finds the newest offset of each key in the uncompacted part, then rewrites all segments up to the end of that
-/// part without the outdated records.
+/// One compaction pass over one log. It finds the newest offset of each key in the uncompacted part, then rewrites all
+/// segments up to the end of that part without the outdated records.
 /// </summary>
 /// <remarks>
-/// Offsets never change. Segments are cleaned in ascending order, so that a pass that ends early leaves no record whose tombstone is gone.
-/// Consecutive segments are merged as long as the result stays below <c>segment.bytes</c>.
+/// Offsets never change. Segments are cleaned in ascending order, so that a pass that ends early leaves no record whose
+/// tombstone is gone. Consecutive segments are merged as long as the result stays below <c>segment.bytes</c>.
 /// </remarks>
-/// <param name="copiedOffset">A follower has copied the log only up to this offset: tombstones and markers from here on are kept.</param>
+/// <param name="copiedOffset">
+/// A follower has copied the log only up to this offset: tombstones and markers from here on are kept.
+/// </param>
 internal sealed class CompactionPass(
-    Log log, Cleanable cleanable, CleanerSettings settings, CleanerThrottle throttle, long copiedOffset = long.MaxValue) : IDisposable
+    Log log,
+    Cleanable cleanable,
+    CleanerSettings settings,
+    CleanerThrottle throttle,
+    long copiedOffset = long.MaxValue) : IDisposable
 {
-    // Free disk space required per byte rewritten: the old segments stay for file.delete.delay.ms, and appends continue.
+    // Free disk space required per byte rewritten: the old segments stay for file.delete.delay.ms, and appends
+    // continue.
     private const int SpacePerByte = 2;
 
     // Epoch 0 is left out, because no earlier epoch ends at its start.
-    private readonly HashSet<long> _epochStarts = [.. log.LeaderEpochs.Starts.Where(start => start.Epoch > 0).Select(start => start.StartOffset)];
+    private readonly HashSet<long> _epochStarts =
+        [.. log.LeaderEpochs.Starts.Where(start => start.Epoch > 0).Select(start => start.StartOffset)];
     private readonly PooledBytes _writeBuffer = new(settings.IoBufferSize);
     private long _bytesBefore;
     private long _bytesAfter;
 
     /// <returns>Null if the log changed during the pass; the next pass does the rest.</returns>
     /// <exception cref="UncleanableLogException">Records are damaged.</exception>
-    /// <exception cref="IOException">The new segments cannot be written. The log continues unchanged, unless it has failed itself.</exception>
+    /// <exception cref="IOException">
+    /// The new segments cannot be written. The log continues unchanged, unless it has failed itself.
+    /// </exception>
     public CleaningReport? Run()
     {
         var lastBatches = log.Compaction.LastBatchesOfProducers();
-        // Flush first. Records are removed because of newer records or transaction markers, so a power cut must not lose those afterwards.
+        // Flush first. Records are removed because of newer records or transaction markers, so a power cut must not
+        // lose those afterwards.
         log.Flush();
         var transactions = new CleanerTransactions(log.AbortedTransactions(0, cleanable.DirtyUntil));
         var maxKeys = cleanable.DirtyUntil - cleanable.DirtyFrom;
         using var map = new OffsetMap(
-            settings.DedupeBufferSize / Math.Max(1, settings.Threads), settings.IoBufferLoadFactor, maxKeys, log.Environment.NextRandom());
-        if (!TryBuildOffsetMap(map, transactions)) return null;
+            settings.DedupeBufferSize / Math.Max(1, settings.Threads),
+            settings.IoBufferLoadFactor,
+            maxKeys,
+            log.Environment.NextRandom());
+        if (!TryBuildOffsetMap(map, transactions))
+        {
+            return null;
+        }
+
         var until = map.LatestOffset + 1;
-        // Remove a tombstone at least one pass after the records that it deletes, so that a copy that starts during a pass never gets those records
-        // without the tombstone.
+        // Remove a tombstone at least one pass after the records that it deletes, so that a copy that starts during a
+        // pass never gets those records without the tombstone.
         var purgesBelow = Math.Min(cleanable.DirtyFrom, copiedOffset);
         using var cleaner = new BatchCleaner(
-            map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow, log.PurgedOffset)
+            map, transactions, lastBatches, log.Environment.NowMs, log.Settings.DeleteRetentionMs, purgesBelow,
+            log.PurgedOffset)
         {
             KeepsTombstones = log.Settings.KeyIndex,
         };
@@ -86,7 +105,8 @@ internal sealed class CompactionPass(
             }
 
             var hasCapacity = true;
-            var wasRead = TryReadSegment(segment, cleanable.DirtyFrom, batches => hasCapacity = TryMapBatches(map, batches, transactions));
+            var wasRead = TryReadSegment(
+                segment, cleanable.DirtyFrom, batches => hasCapacity = TryMapBatches(map, batches, transactions));
             if (!wasRead)
             {
                 return false;
@@ -108,8 +128,16 @@ internal sealed class CompactionPass(
         while (batches.MoveNext())
         {
             ref readonly var header = ref batches.Header;
-            if (header.BaseOffset >= cleanable.DirtyUntil) break;
-            if (header.LastOffset < cleanable.DirtyFrom) continue;
+            if (header.BaseOffset >= cleanable.DirtyUntil)
+            {
+                break;
+            }
+
+            if (header.LastOffset < cleanable.DirtyFrom)
+            {
+                continue;
+            }
+
             // Aborted records do not replace earlier records of their keys.
             var replacesRecords = !header.IsControl && !transactions.IsAborted(header);
             if (replacesRecords && !TryMapBatch(map, header, batches))
@@ -125,22 +153,36 @@ internal sealed class CompactionPass(
     private bool TryMapBatch(OffsetMap map, in RecordBatchHeader header, BatchReader batches)
     {
         var records = batches.Batch[RecordBatchHeader.Size..];
-        if (header.Codec == CompressionCodec.None) return TryMapRecords(map, header, records, batches);
-        if (!Compression.TryDecompress(header.Codec, records, Compression.MaxDecompressedBound, out var decompressed, out var reason))
+        if (header.Codec == CompressionCodec.None)
+        {
+            return TryMapRecords(map, header, records, batches);
+        }
+
+        if (!Compression.TryDecompress(
+            header.Codec, records, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
             throw CreateUnreadableError(batches, $"a batch that cannot be unpacked ({reason})");
         }
         using (decompressed) return TryMapRecords(map, header, decompressed!.Span, batches);
     }
 
-    private bool TryMapRecords(OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> records, BatchReader batches)
+    private bool TryMapRecords(
+        OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> records, BatchReader batches)
     {
         var reader = new RecordReader(records);
         while (reader.TryRead(out var record))
         {
             var offset = header.BaseOffset + record.OffsetDelta;
-            if (offset < cleanable.DirtyFrom) continue;
-            if (record.HasKey && !map.TryPut(record.Key, offset)) return false;
+            if (offset < cleanable.DirtyFrom)
+            {
+                continue;
+            }
+
+            if (record.HasKey && !map.TryPut(record.Key, offset))
+            {
+                return false;
+            }
+
             map.LatestOffset = offset;
         }
         if (reader.Failed)
@@ -158,8 +200,13 @@ internal sealed class CompactionPass(
         var usable = log.Environment.Disk.Space(Path.GetDirectoryName(log.Folder)!).UsableBytes;
         var capacity = usable / SpacePerByte;
         if (capacity < segments[0].Size)
-            throw new IOException($"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");
-        using var cleaned = new CleanedSegment(log.Environment, segments[0], log.Settings.IndexIntervalBytes, _writeBuffer, throttle);
+        {
+            throw new IOException(
+                $"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");
+        }
+
+        using var cleaned =
+            new CleanedSegment(log.Environment, segments[0], log.Settings.IndexIntervalBytes, _writeBuffer, throttle);
         var count = 0;
         var bytesBefore = 0L;
         do
@@ -167,12 +214,19 @@ internal sealed class CompactionPass(
             var segment = segments[count];
             count++;
             bytesBefore += segment.Size;
-            if (!TryReadSegment(segment, segment.BaseOffset, batches => CleanBatches(batches, cleaned, cleaner))) return 0;
+            if (!TryReadSegment(segment, segment.BaseOffset, batches => CleanBatches(batches, cleaned, cleaner)))
+            {
+                return 0;
+            }
         }
         while (count < segments.Length && CanMergeSegment(segments[count], cleaned, capacity));
         cleaned.Finish();
         log.Compaction.Purged.Raise(cleaner.PurgedOffset);
-        if (!log.Compaction.TryReplace(segments[..count], cleaned.Segment, cleanable.Truncations)) return 0;
+        if (!log.Compaction.TryReplace(segments[..count], cleaned.Segment, cleanable.Truncations))
+        {
+            return 0;
+        }
+
         _bytesBefore += bytesBefore;
         _bytesAfter += cleaned.Size;
         return count;
@@ -186,8 +240,9 @@ internal sealed class CompactionPass(
             AbortedTransaction? abortedTransaction;
             try
             {
-                // Two kinds of batch are kept even if empty. The last batch of a segment: recovery would mistake a gap before the next segment for
-                // lost records. The first batch of a leader epoch: followers and recovery learn from it where the previous epoch ended.
+                // Two kinds of batch are kept even if empty. The last batch of a segment: recovery would mistake a gap
+                // before the next segment for lost records. The first batch of a leader epoch: followers and recovery
+                // learn from it where the previous epoch ended.
                 var keepsIfEmpty = batches.IsLast || _epochStarts.Contains(batches.Header.BaseOffset);
                 batch = cleaner.Clean(batches.Header, batches.Batch, keepsIfEmpty, out abortedTransaction);
             }
@@ -195,8 +250,15 @@ internal sealed class CompactionPass(
             {
                 throw CreateUnreadableError(batches, $"a batch that cannot be read ({error.Message})");
             }
-            if (!batch.IsEmpty) cleaned.Append(batch);
-            if (abortedTransaction is { } indexEntry) cleaned.Append(indexEntry);
+            if (!batch.IsEmpty)
+            {
+                cleaned.Append(batch);
+            }
+
+            if (abortedTransaction is { } indexEntry)
+            {
+                cleaned.Append(indexEntry);
+            }
         }
     }
 
@@ -222,15 +284,31 @@ internal sealed class CompactionPass(
     /// <returns>False if the log has deleted or truncated the segment.</returns>
     private bool TryReadSegment(Segment segment, long fromOffset, Action<BatchReader> action)
     {
-        if (log.Segments.GetBounds(segment) is not { } bounds || !segment.TryAcquire()) return false;
+        if (log.Segments.GetBounds(segment) is not { } bounds || !segment.TryAcquire())
+        {
+            return false;
+        }
+
         try
         {
             // The reader checks each batch: a rewritten batch gets a new CRC, and a merged segment hides a gap.
             using var batches = new BatchReader(bounds, log.LeaderEpochs, settings.IoBufferSize, throttle);
-            if (fromOffset > segment.BaseOffset) batches.Seek(fromOffset);
+            if (fromOffset > segment.BaseOffset)
+            {
+                batches.Seek(fromOffset);
+            }
+
             action(batches);
-            if (batches.Fault is null) return true;
-            if (log.Segments.WasTruncatedSince(cleanable.Truncations)) return false;
+            if (batches.Fault is null)
+            {
+                return true;
+            }
+
+            if (log.Segments.WasTruncatedSince(cleanable.Truncations))
+            {
+                return false;
+            }
+
             log.DamageDetector.MarkSuspect(segment);
             throw new UncleanableLogException($"There is {batches.FaultWithPlace}.");
         }

@@ -4,18 +4,30 @@ namespace Milena.Storage;
 /// <param name="DirtyFrom">Below this offset the log is already compacted: each key occurs at most once.</param>
 /// <param name="DirtyUntil">Exclusive: records from here on must not be compacted yet.</param>
 /// <param name="IsOverdue">The oldest uncompacted record is older than <c>max.compaction.lag.ms</c>.</param>
-/// <param name="Truncations">The log's truncation count. After another truncation, the other values are invalid.</param>
-internal readonly record struct Cleanable(long DirtyFrom, long DirtyUntil, long CleanBytes, long DirtyBytes, bool IsOverdue, int Truncations)
+/// <param name="Truncations">
+/// The log's truncation count. After another truncation, the other values are invalid.
+/// </param>
+internal readonly record struct Cleanable(
+    long DirtyFrom, long DirtyUntil, long CleanBytes, long DirtyBytes, bool IsOverdue, int Truncations)
 {
     public double DirtyRatio => DirtyBytes == 0 ? 0 : (double)DirtyBytes / (CleanBytes + DirtyBytes);
 }
 
-/// <summary>How far a log is compacted, and the steps by which the cleaner advances that. Runs concurrently with the log's writer.</summary>
+/// <summary>
+/// How far a log is compacted, and the steps by which the cleaner advances that. Runs concurrently with the log's
+/// writer.
+/// </summary>
 /// <param name="cleanedOffset">From the checkpoint.</param>
 internal sealed class CompactionState(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, ProducerStates producers, LogCompleteness completeness, long cleanedOffset)
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    ProducerStates producers,
+    LogCompleteness completeness,
+    long cleanedOffset)
 {
-    // A cleaned offset above the log's end refers to records that a crash removed. To be safe, compact the whole log again.
+    // A cleaned offset above the log's end refers to records that a crash removed. To be safe, compact the whole log
+    // again.
     private long _cleanedOffset = cleanedOffset <= offsets.End ? cleanedOffset : 0;
 
     /// <summary>How far the cleaner has come; may be below the log start offset.</summary>
@@ -26,17 +38,25 @@ internal sealed class CompactionState(
     private bool CanCompact => folder.IsUsable && folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
 
     /// <remarks>
-    /// Only segments that end below the last stable offset count: a pass rewrites whole segments, and cannot know yet which records above that
-    /// offset will be aborted.
+    /// Only segments that end below the last stable offset count: a pass rewrites whole segments, and cannot know yet
+    /// which records above that offset will be aborted.
     /// </remarks>
     /// <returns>Null if the topic is not compacted, or there is nothing to do.</returns>
     public Cleanable? FindCleanable()
     {
         var settings = folder.Settings;
-        if (!CanCompact || segments.NeedsRepair) return null;
+        if (!CanCompact || segments.NeedsRepair)
+        {
+            return null;
+        }
+
         int truncations;
         // Read the count before any other state, and under the lock, so that no truncation is half done.
-        lock (segments.Lock) truncations = segments.Truncations;
+        lock (segments.Lock)
+        {
+            truncations = segments.Truncations;
+        }
+
         var allSegments = segments.All;
         var now = folder.Environment.NowMs;
         var dirtyFrom = Math.Max(CleanedOffset, offsets.Start);
@@ -52,17 +72,24 @@ internal sealed class CompactionState(
                 cleanBytes += segment.Size;
                 continue;
             }
-            var isTooNew = settings.MinCompactionLagMs > 0 && segment.RetentionTimestamp(segment.CreatedMs) > now - settings.MinCompactionLagMs;
+            var isTooNew = settings.MinCompactionLagMs > 0
+                && segment.RetentionTimestamp(segment.CreatedMs) > now - settings.MinCompactionLagMs;
             if (endOffset > lastStable || isTooNew)
             {
                 dirtyUntil = segment.BaseOffset;
                 break;
             }
             dirtyBytes += segment.Size;
-            if (settings.MaxCompactionLagMs < long.MaxValue) oldestMs = Math.Min(oldestMs, ReadFirstTimestamp(segment));
+            if (settings.MaxCompactionLagMs < long.MaxValue)
+            {
+                oldestMs = Math.Min(oldestMs, ReadFirstTimestamp(segment));
+            }
         }
 
-        if (dirtyBytes == 0 || dirtyUntil <= dirtyFrom) return null;
+        if (dirtyBytes == 0 || dirtyUntil <= dirtyFrom)
+        {
+            return null;
+        }
 
         var isOverdue = oldestMs < now - settings.MaxCompactionLagMs;
         return new Cleanable(dirtyFrom, dirtyUntil, cleanBytes, dirtyBytes, isOverdue, truncations);
@@ -71,19 +98,27 @@ internal sealed class CompactionState(
     public LastBatches LastBatchesOfProducers()
     {
         // Take the lock, because some producers are missing while a truncation rebuilds the producer state.
-        lock (segments.Lock) return new LastBatches(producers.LastBatches());
+        lock (segments.Lock)
+        {
+            return new LastBatches(producers.LastBatches());
+        }
     }
 
     /// <summary>Replaces consecutive segments with the cleaned and synced segment that was made from them.</summary>
     /// <param name="truncations">From <see cref="FindCleanable"/>.</param>
     /// <returns>
-    /// False, with nothing changed, if the log has meanwhile deleted one of the segments, was truncated or closed, or is no longer compacted.
+    /// False, with nothing changed, if the log has meanwhile deleted one of the segments, was truncated or closed, or
+    /// is no longer compacted.
     /// </returns>
     public bool TryReplace(ReadOnlySpan<Segment> old, Segment cleaned, int truncations)
     {
         lock (segments.Lock)
         {
-            if (!CanCompact || truncations != segments.Truncations || !segments.HasSealed(old)) return false;
+            if (!CanCompact || truncations != segments.Truncations || !segments.HasSealed(old))
+            {
+                return false;
+            }
+
             segments.Swap(old, [cleaned]);
             return true;
         }
@@ -97,7 +132,11 @@ internal sealed class CompactionState(
         folder.Disk.SyncFolder(folder.FullPath);
         lock (segments.Lock)
         {
-            if (truncations != segments.Truncations) return false;
+            if (truncations != segments.Truncations)
+            {
+                return false;
+            }
+
             Volatile.Write(ref _cleanedOffset, offset);
             return true;
         }
@@ -108,7 +147,11 @@ internal sealed class CompactionState(
 
     private long ReadFirstTimestamp(Segment segment)
     {
-        if (!segment.TryAcquire()) return long.MaxValue;
+        if (!segment.TryAcquire())
+        {
+            return long.MaxValue;
+        }
+
         try
         {
             return segment.ReadFirstTimestamp() ?? long.MaxValue;

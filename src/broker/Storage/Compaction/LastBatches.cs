@@ -3,15 +3,18 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>
-/// The last batch of each active producer. Compaction keeps it, if necessary without its records, because after a crash the producer's sequence and
-/// epoch can be read only from it.
+/// The last batch of each active producer. Compaction keeps it, if necessary without its records, because after a crash
+/// the producer's sequence and epoch can be read only from it.
 /// </summary>
 /// <param name="producers">By producer id.</param>
 internal sealed class LastBatches(IReadOnlyDictionary<long, LastBatch> producers)
 {
     public bool Contains(in RecordBatchHeader header)
     {
-        if (!header.HasProducerId || !producers.TryGetValue(header.ProducerId, out var last)) return false;
+        if (!header.HasProducerId || !producers.TryGetValue(header.ProducerId, out var last))
+        {
+            return false;
+        }
 
         if (last.LastDataOffset is { } lastDataOffset)
         {

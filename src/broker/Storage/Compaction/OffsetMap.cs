@@ -3,10 +3,12 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Storage;
 
-/// <summary>The newest offset of each key in a range of the log, in a fixed amount of memory outside the managed heap.</summary>
+/// <summary>
+/// The newest offset of each key in a range of the log, in a fixed amount of memory outside the managed heap.
+/// </summary>
 /// <remarks>
-/// A key is identified by its 128-bit hash, as in Kafka, so that 24 bytes hold a key of any length. The hash has a random seed, so that no client can
-/// prepare two keys that collide.
+/// A key is identified by its 128-bit hash, as in Kafka, so that 24 bytes hold a key of any length. The hash has a
+/// random seed, so that no client can prepare two keys that collide.
 /// </remarks>
 internal sealed unsafe class OffsetMap : IDisposable
 {
@@ -46,7 +48,11 @@ internal sealed unsafe class OffsetMap : IDisposable
         var entry = FindSlot(key, out var hashHigh, out var hashLow);
         if (entry->OffsetPlusOne == 0)
         {
-            if (Count == _capacity) return false;
+            if (Count == _capacity)
+            {
+                return false;
+            }
+
             entry->HashHigh = hashHigh;
             entry->HashLow = hashLow;
             Count++;

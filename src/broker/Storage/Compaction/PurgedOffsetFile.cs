@@ -2,11 +2,13 @@ using System.Globalization;
 
 namespace Milena.Storage;
 
-/// <summary>The file <c>purged-offset-checkpoint</c>, which holds <see cref="Log.PurgedOffset"/>. Thread-safe.</summary>
+/// <summary>
+/// The file <c>purged-offset-checkpoint</c>, which holds <see cref="Log.PurgedOffset"/>. Thread-safe.
+/// </summary>
 /// <remarks>
-/// A copy of a compacted log may hold a record whose tombstone the source removed before it was copied. The deleted key would then survive in the
-/// copy. The same applies to transaction markers. So each log tracks the offset up to which they were removed (the purged offset), and a copy that
-/// ends below that offset starts again.
+/// A copy of a compacted log may hold a record whose tombstone the source removed before it was copied. The deleted key
+/// would then survive in the copy. The same applies to transaction markers. So each log tracks the offset up to which
+/// they were removed (the purged offset), and a copy that ends below that offset starts again.
 /// </remarks>
 internal sealed class PurgedOffsetFile(LogFolder folder, long logEndOffset)
 {
@@ -14,7 +16,9 @@ internal sealed class PurgedOffsetFile(LogFolder folder, long logEndOffset)
 
     public long Offset => Volatile.Read(ref _offset);
 
-    /// <summary>Must be called before a segment is swapped in from which a tombstone or marker below the offset was removed.</summary>
+    /// <summary>
+    /// Must be called before a segment is swapped in from which a tombstone or marker below the offset was removed.
+    /// </summary>
     public void Raise(long offset) => Update(current => Math.Max(current, offset));
 
     public void Update(Func<long, long> change)
@@ -22,9 +26,14 @@ internal sealed class PurgedOffsetFile(LogFolder folder, long logEndOffset)
         lock (folder.CloseLock)
         {
             var offset = change(_offset);
-            if (offset == _offset) return;
+            if (offset == _offset)
+            {
+                return;
+            }
+
             ObjectDisposedException.ThrowIf(folder.IsClosed, typeof(Log));
-            TextCheckpoint.Write(folder.Disk, GetFilePath(folder), [offset.ToString(CultureInfo.InvariantCulture)], sync: true);
+            TextCheckpoint.Write(
+                folder.Disk, GetFilePath(folder), [offset.ToString(CultureInfo.InvariantCulture)], sync: true);
             Volatile.Write(ref _offset, offset);
         }
     }
@@ -34,8 +43,16 @@ internal sealed class PurgedOffsetFile(LogFolder folder, long logEndOffset)
     private static long ReadOffset(LogFolder folder, long logEndOffset)
     {
         var entries = TextCheckpoint.TryRead(folder.Disk, GetFilePath(folder), fields: 1);
-        if (entries is []) return 0;
-        if (entries is [[var text]] && TextCheckpoint.TryParseLong(text, out var offset)) return offset;
+        if (entries is [])
+        {
+            return 0;
+        }
+
+        if (entries is [[var text]] && TextCheckpoint.TryParseLong(text, out var offset))
+        {
+            return offset;
+        }
+
         // The file is damaged, so assume that any tombstone may be missing.
         StorageEvents.Unreadable(folder.Environment.Logger, GetFilePath(folder));
         return logEndOffset;

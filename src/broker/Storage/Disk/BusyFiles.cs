@@ -2,10 +2,13 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>Recognizes the errors that an open file causes on Windows, and on its volumes when other systems mount them.</summary>
+/// <summary>
+/// Recognizes the errors that an open file causes on Windows, and on its volumes when other systems mount them.
+/// </summary>
 /// <remarks>
-/// Virus scanners, indexers and backups open files without asking. Windows then denies access, with the same error as for missing permissions. It
-/// counts as <see cref="Shortage.FileInUse"/> if this process can still create a file in the same folder.
+/// Virus scanners, indexers and backups open files without asking. Windows then denies access, with the same error as
+/// for missing permissions. It counts as <see cref="Shortage.FileInUse"/> if this process can still create a file in
+/// the same folder.
 /// </remarks>
 internal static class BusyFiles
 {
@@ -14,7 +17,9 @@ internal static class BusyFiles
     private const int WindowsAccessDenied = unchecked((int)0x8007_0005);
     private const int WindowsFolderNotEmpty = unchecked((int)0x8007_0091);
 
-    /// <summary>A scan of a small file ends within these pauses. They are short, because the caller may be an actor.</summary>
+    /// <summary>
+    /// A scan of a small file ends within these pauses. They are short, because the caller may be an actor.
+    /// </summary>
     private static readonly int[] RetryDelaysMs = [1, 10, 40];
 
     public static void Run(string path, Action operation, bool isFolder = false)
@@ -41,10 +46,15 @@ internal static class BusyFiles
             {
                 // A folder in a file's place denies access too, and does not go away.
                 var isUnexpectedFolder = !isFolder && Directory.Exists(path);
-                if (isUnexpectedFolder || !IsInUse(path, error)) throw;
+                if (isUnexpectedFolder || !IsInUse(path, error))
+                {
+                    throw;
+                }
+
                 if (attempt == RetryDelaysMs.Length)
                 {
-                    throw new IOException($"'{path}' seems to be open in another program: {error.Message}", Shortages.SharingViolation);
+                    throw new IOException(
+                        $"'{path}' seems to be open in another program: {error.Message}", Shortages.SharingViolation);
                 }
                 Thread.Sleep(RetryDelaysMs[attempt]);
             }
@@ -53,7 +63,11 @@ internal static class BusyFiles
 
     private static bool IsInUse(string path, Exception error)
     {
-        if (Shortages.Classify(error) == Shortage.FileInUse || error.HResult is UnixBusy or WindowsFolderNotEmpty) return true;
+        if (Shortages.Classify(error) == Shortage.FileInUse || error.HResult is UnixBusy or WindowsFolderNotEmpty)
+        {
+            return true;
+        }
+
         var isDenied = error is UnauthorizedAccessException || error.HResult is UnixAccessDenied or WindowsAccessDenied;
         return isDenied && CanCreateFilesIn(Path.GetDirectoryName(path)!);
     }
@@ -63,7 +77,8 @@ internal static class BusyFiles
         try
         {
             var probe = Path.Combine(folder, Path.GetRandomFileName() + LogFiles.TemporarySuffix);
-            File.OpenHandle(probe, FileMode.CreateNew, FileAccess.Write, FileShare.Delete, FileOptions.DeleteOnClose).Dispose();
+            File.OpenHandle(probe, FileMode.CreateNew, FileAccess.Write, FileShare.Delete, FileOptions.DeleteOnClose)
+                .Dispose();
             return true;
         }
         catch (Exception error) when (error.IsDiskError())

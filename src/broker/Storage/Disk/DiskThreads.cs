@@ -1,9 +1,12 @@
 namespace Milena.Storage;
 
-/// <summary>Threads for blocking file operations: create, rename, sync and delete. Threads are started as needed, up to a limit.</summary>
+/// <summary>
+/// Threads for blocking file operations: create, rename, sync and delete. Threads are started as needed, up to a limit.
+/// </summary>
 /// <remarks>
-/// On a busy disk each such operation may take a second. The .NET thread pool has one thread per processor, and adds another only after half a
-/// second. A few such operations there would stall the whole node, and other nodes would consider it dead.
+/// On a busy disk each such operation may take a second. The .NET thread pool has one thread per processor, and adds
+/// another only after half a second. A few such operations there would stall the whole node, and other nodes would
+/// consider it dead.
 /// </remarks>
 /// <param name="name">The name of each thread.</param>
 /// <param name="max">The maximum number of threads.</param>
@@ -20,7 +23,8 @@ public sealed class DiskThreads(string name, int max)
     private bool _isStartPostponed;
 
     /// <returns>
-    /// A task that completes with <paramref name="action"/>, and never after <see cref="Stop"/>. Its continuations run on the thread pool.
+    /// A task that completes with <paramref name="action"/>, and never after <see cref="Stop"/>. Its continuations run
+    /// on the thread pool.
     /// </returns>
     public Task RunAsync(Action action)
     {
@@ -39,7 +43,10 @@ public sealed class DiskThreads(string name, int max)
         return task;
     }
 
-    /// <summary>Waits until the queued actions have run. No later one runs, so that the caller may close the files that they use.</summary>
+    /// <summary>
+    /// Waits until the queued actions have run. No later one runs, so that the caller may close the files that they
+    /// use.
+    /// </summary>
     public void Stop()
     {
         lock (_gate)
@@ -95,7 +102,9 @@ public sealed class DiskThreads(string name, int max)
         }
     }
 
-    /// <returns>Null when there was nothing to do for a while, or nothing is left to do before the stop: the thread ends.</returns>
+    /// <returns>
+    /// Null when there was nothing to do for a while, or nothing is left to do before the stop: the thread ends.
+    /// </returns>
     private Task? WaitForNextTask()
     {
         lock (_gate)

@@ -12,5 +12,6 @@ public static class FileDescriptors
     public static int Limit { get; } = DescriptorTable.ReadLimit();
 
     /// <summary>Whether an operation failed with EMFILE or ENFILE.</summary>
-    public static bool AreExhausted(IOException error) => !OperatingSystem.IsWindows() && error.HResult is TooManyInProcess or TooManyInSystem;
+    public static bool AreExhausted(IOException error) =>
+        !OperatingSystem.IsWindows() && error.HResult is TooManyInProcess or TooManyInSystem;
 }

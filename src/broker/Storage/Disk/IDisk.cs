@@ -61,16 +61,22 @@ public interface IDisk
     /// <summary>Bytes of the volume that holds the folder, and how many of them this process may still use.</summary>
     (long TotalBytes, long UsableBytes) Space(string folder);
 
-    /// <summary>Takes an exclusive lock on the file, creating the file if needed. Null if another process holds the lock.</summary>
+    /// <summary>
+    /// Takes an exclusive lock on the file, creating the file if needed. Null if another process holds the lock.
+    /// </summary>
     IDisposable? TryLock(string path);
 
-    /// <summary>Opens the volume that holds the folder and the folders in it; null if one call cannot reliably sync them all.</summary>
+    /// <summary>
+    /// Opens the volume that holds the folder and the folders in it; null if one call cannot reliably sync them all.
+    /// </summary>
     IDiskVolume? TryOpenVolume(string folder);
 }
 
 public interface IDiskVolume : IDisposable
 {
-    /// <summary>Makes all files and names durable. Fails if any write to the volume has failed since it was opened.</summary>
+    /// <summary>
+    /// Makes all files and names durable. Fails if any write to the volume has failed since it was opened.
+    /// </summary>
     void Sync();
 }
 
@@ -88,26 +94,34 @@ public interface IDiskFile : IDisposable
     void Sync();
 
     /// <summary>
-    /// Advises the operating system that these bytes will not be read soon. It starts writing them to disk, and drops those already written from the
-    /// page cache. Does nothing on systems without such a call.
+    /// Advises the operating system that these bytes will not be read soon. It starts writing them to disk, and drops
+    /// those already written from the page cache. Does nothing on systems without such a call.
     /// </summary>
     void Evict(long position, long length)
     {
     }
 
-    /// <summary>The operating system's handle, closed with the file; null if every read must go through <see cref="Read"/>.</summary>
+    /// <summary>
+    /// The operating system's handle, closed with the file; null if every read must go through <see cref="Read"/>.
+    /// </summary>
     SafeFileHandle? Handle => null;
 }
 
 public static class DiskExtensions
 {
-    /// <summary>Whether a failing disk throws this exception. Only these exceptions take a log directory offline.</summary>
+    /// <summary>
+    /// Whether a failing disk throws this exception. Only these exceptions take a log directory offline.
+    /// </summary>
     public static bool IsDiskError(this Exception exception) => exception is IOException or UnauthorizedAccessException;
 
     /// <summary>Includes shortages, because a lack of memory can also stop a change of files halfway.</summary>
-    public static bool IsDiskErrorOrShortage(this Exception exception) => exception.IsDiskError() || exception.IsShortage();
+    public static bool IsDiskErrorOrShortage(this Exception exception) =>
+        exception.IsDiskError() || exception.IsShortage();
 
-    /// <summary>Writes a small file and deletes it, which fails without space or a descriptor. One caller at a time for a folder.</summary>
+    /// <summary>
+    /// Writes a small file and deletes it, which fails without space or a descriptor. One caller at a time for a
+    /// folder.
+    /// </summary>
     internal static void WriteProbe(this IDisk disk, string folder, int bytes)
     {
         var path = Path.Combine(folder, "probe" + LogFiles.TemporarySuffix);
@@ -132,8 +146,9 @@ public static class DiskExtensions
     }
 
     /// <summary>
-    /// Like <see cref="Replace"/> without a sync, but in place if one write of one sector does it. That saves an inode, and the disk write that a
-    /// rename over a file starts. The file must have no concurrent reader, and a crash may leave a new file empty.
+    /// Like <see cref="Replace"/> without a sync, but in place if one write of one sector does it. That saves an inode,
+    /// and the disk write that a rename over a file starts. The file must have no concurrent reader, and a crash may
+    /// leave a new file empty.
     /// </summary>
     internal static void Overwrite(this IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {
@@ -148,20 +163,27 @@ public static class DiskExtensions
     }
 
     /// <summary>
-    /// Replaces a small file atomically: a reader finds either the old or the new content. With <paramref name="sync"/>, this
-    /// also holds after a crash.
+    /// Replaces a small file atomically: a reader finds either the old or the new content. With
+    /// <paramref name="sync"/>, this also holds after a crash.
     /// </summary>
     /// <param name="syncFolder">False when the caller syncs the folder itself, after several files.</param>
-    public static void Replace(this IDisk disk, string path, ReadOnlySpan<byte> bytes, bool sync, bool syncFolder = true)
+    public static void Replace(
+        this IDisk disk, string path, ReadOnlySpan<byte> bytes, bool sync, bool syncFolder = true)
     {
         var temporary = path + LogFiles.TemporarySuffix;
         disk.DeleteFile(temporary);
         using (var file = disk.Open(temporary, FileOpenMode.ReadWrite))
         {
             file.Write(0, bytes);
-            if (sync) file.Sync();
+            if (sync)
+            {
+                file.Sync();
+            }
         }
         disk.MoveFile(temporary, path);
-        if (sync && syncFolder) disk.SyncFolder(Path.GetDirectoryName(path)!);
+        if (sync && syncFolder)
+        {
+            disk.SyncFolder(Path.GetDirectoryName(path)!);
+        }
     }
 }

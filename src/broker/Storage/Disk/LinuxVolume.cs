@@ -12,21 +12,41 @@ internal sealed partial class LinuxVolume(SafeFileHandle folder) : IDiskVolume
     /// <inheritdoc cref="IDisk.TryOpenVolume"/>
     public static LinuxVolume? TryOpen(string path)
     {
-        if (!OperatingSystem.IsLinux() || Environment.OSVersion.Version < MinKernel) return null;
-        if (!IsOneLocalVolume(path)) return null;
+        if (!OperatingSystem.IsLinux() || Environment.OSVersion.Version < MinKernel)
+        {
+            return null;
+        }
+
+        if (!IsOneLocalVolume(path))
+        {
+            return null;
+        }
+
         var descriptor = LibC.Open(path, LibC.ReadOnly | LibC.CloseOnExec, mode: 0);
-        if (descriptor < 0) return null;
-        // The first call reports old errors of any file on the volume. Only the syncs of single files can tell whether a log is affected.
+        if (descriptor < 0)
+        {
+            return null;
+        }
+
+        // The first call reports old errors of any file on the volume. Only the syncs of single files can tell whether
+        // a log is affected.
         var handle = new SafeFileHandle(descriptor, ownsHandle: true);
         var isSynced = SyncVolume(handle) == 0;
-        if (isSynced) return new LinuxVolume(handle);
+        if (isSynced)
+        {
+            return new LinuxVolume(handle);
+        }
+
         handle.Dispose();
         return null;
     }
 
     public void Sync()
     {
-        if (SyncVolume(folder) != 0) throw new IOException($"A sync of the volume failed: {Marshal.GetLastPInvokeErrorMessage()}.");
+        if (SyncVolume(folder) != 0)
+        {
+            throw new IOException($"A sync of the volume failed: {Marshal.GetLastPInvokeErrorMessage()}.");
+        }
     }
 
     public void Dispose() => folder.Dispose();
@@ -50,7 +70,9 @@ internal sealed partial class LinuxVolume(SafeFileHandle folder) : IDiskVolume
     private static bool MayReachOtherVolumes(string path)
     {
         var mountNames = Directory.GetLogicalDrives().Select(Path.GetFileName).ToHashSet();
-        return new DirectoryInfo(path).EnumerateDirectories().Any(child => child.LinkTarget is not null || mountNames.Contains(child.Name));
+        return new DirectoryInfo(path)
+            .EnumerateDirectories()
+            .Any(child => child.LinkTarget is not null || mountNames.Contains(child.Name));
     }
 
     [LibraryImport("libc", EntryPoint = "syncfs", SetLastError = true)]

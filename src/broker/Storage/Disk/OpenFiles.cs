@@ -2,7 +2,10 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>The files that the logs on a disk keep open. If there are too many, files not used recently are closed until their next use.</summary>
+/// <summary>
+/// The files that the logs on a disk keep open. If there are too many, files not used recently are closed until their
+/// next use.
+/// </summary>
 /// <param name="max">The limit of open files. It is exceeded if all of them are in use.</param>
 public sealed class OpenFiles(int max)
 {
@@ -11,7 +14,10 @@ public sealed class OpenFiles(int max)
     private readonly Lock _lock = new();
     private readonly Queue<LazyFile> _files = new();
 
-    /// <summary>The content of the queue. A file that its log has closed stays there, and must not take a second place when it opens again.</summary>
+    /// <summary>
+    /// The content of the queue. A file that its log has closed stays there, and must not take a second place when it
+    /// opens again.
+    /// </summary>
     private readonly HashSet<LazyFile> _queued = [];
     private int _sweepThreshold = MinSweepCount;
 
@@ -23,7 +29,10 @@ public sealed class OpenFiles(int max)
         {
             while (TryEvictOneFile(out var wasOpen))
             {
-                if (wasOpen) return true;
+                if (wasOpen)
+                {
+                    return true;
+                }
             }
             return false;
         }
@@ -35,7 +44,10 @@ public sealed class OpenFiles(int max)
         var prefix = folder + Path.DirectorySeparatorChar;
         lock (_lock)
         {
-            foreach (var file in _files.Where(file => file.Path.StartsWith(prefix, StringComparison.Ordinal))) file.TryClose();
+            foreach (var file in _files.Where(file => file.Path.StartsWith(prefix, StringComparison.Ordinal)))
+            {
+                file.TryClose();
+            }
         }
     }
 
@@ -43,8 +55,16 @@ public sealed class OpenFiles(int max)
     {
         lock (_lock)
         {
-            if (_queued.Add(file)) _files.Enqueue(file);
-            if (_files.Count >= _sweepThreshold) RemoveClosedFiles();
+            if (_queued.Add(file))
+            {
+                _files.Enqueue(file);
+            }
+
+            if (_files.Count >= _sweepThreshold)
+            {
+                RemoveClosedFiles();
+            }
+
             while (_files.Count > max)
             {
                 if (!TryEvictOneFile(out _))
@@ -58,14 +78,21 @@ public sealed class OpenFiles(int max)
         _ = DescriptorReserve.TryRestore(DescriptorReserve.Full);
     }
 
-    // The limit may be so high that it never removes the files of deleted segments. A sweep at each doubling costs constant time per file.
+    // The limit may be so high that it never removes the files of deleted segments. A sweep at each doubling costs
+    // constant time per file.
     private void RemoveClosedFiles()
     {
         for (var remaining = _files.Count; remaining > 0; remaining--)
         {
             var file = _files.Dequeue();
-            if (file.IsClosed) _queued.Remove(file);
-            else _files.Enqueue(file);
+            if (file.IsClosed)
+            {
+                _queued.Remove(file);
+            }
+            else
+            {
+                _files.Enqueue(file);
+            }
         }
         _sweepThreshold = Math.Max(MinSweepCount, 2 * _files.Count);
     }

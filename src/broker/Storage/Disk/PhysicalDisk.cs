@@ -23,7 +23,8 @@ public sealed class PhysicalDisk : IDisk
     public static PhysicalDisk WithOwnDescriptors(int count) => new() { OpenFiles = new OpenFiles(count) };
 
     public IDiskFile Open(string path, FileOpenMode opening) =>
-        RetryOnDescriptorShortage(() => new PhysicalFile(TryOpenThroughLibC(path, opening) ?? OpenThroughRuntime(path, opening)));
+        RetryOnDescriptorShortage(
+            () => new PhysicalFile(TryOpenThroughLibC(path, opening) ?? OpenThroughRuntime(path, opening)));
 
     public bool IsReservedName(string name) => OperatingSystem.IsWindows() && FileNames.IsWindowsDevice(name);
 
@@ -40,7 +41,10 @@ public sealed class PhysicalDisk : IDisk
     public void CreateFolder(string path)
     {
         // A mkdir locks the parent even if the folder exists, and logs are loaded in parallel.
-        if (!Directory.Exists(path)) Directory.CreateDirectory(path);
+        if (!Directory.Exists(path))
+        {
+            Directory.CreateDirectory(path);
+        }
     }
 
     public void DeleteFile(string path)
@@ -55,15 +59,18 @@ public sealed class PhysicalDisk : IDisk
         }
     }
 
-    public void DeleteFolder(string path) => BusyFiles.Run(path, () => Directory.Delete(path, recursive: true), isFolder: true);
+    public void DeleteFolder(string path) =>
+        BusyFiles.Run(path, () => Directory.Delete(path, recursive: true), isFolder: true);
 
     public void MoveFile(string from, string to) => BusyFiles.Run(to, () => File.Move(from, to, overwrite: true));
 
-    public void MoveFolder(string from, string to) => BusyFiles.Run(from, () => Directory.Move(from, to), isFolder: true);
+    public void MoveFolder(string from, string to) =>
+        BusyFiles.Run(from, () => Directory.Move(from, to), isFolder: true);
 
     public IReadOnlyList<string> Files(string folder) => RetryOnDescriptorShortage(() => Directory.GetFiles(folder));
 
-    public IReadOnlyList<string> Folders(string folder) => RetryOnDescriptorShortage(() => Directory.GetDirectories(folder));
+    public IReadOnlyList<string> Folders(string folder) =>
+        RetryOnDescriptorShortage(() => Directory.GetDirectories(folder));
 
     public void SyncFolder(string path) => RetryOnDescriptorShortage(() =>
     {
@@ -73,7 +80,11 @@ public sealed class PhysicalDisk : IDisk
 
     public (long TotalBytes, long UsableBytes) Space(string folder)
     {
-        if (OperatingSystem.IsWindows()) return WindowsVolume.MeasureSpace(folder);
+        if (OperatingSystem.IsWindows())
+        {
+            return WindowsVolume.MeasureSpace(folder);
+        }
+
         var drive = new DriveInfo(folder);
         return (drive.TotalSize, drive.AvailableFreeSpace);
     }
@@ -84,8 +95,13 @@ public sealed class PhysicalDisk : IDisk
     {
         try
         {
-            var file = RetryOnDescriptorShortage(() => new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
-            if (TryLockForJava(file.SafeFileHandle)) return file;
+            var file = RetryOnDescriptorShortage(
+                () => new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+            if (TryLockForJava(file.SafeFileHandle))
+            {
+                return file;
+            }
+
             file.Dispose();
             return null;
         }
@@ -119,7 +135,12 @@ public sealed class PhysicalDisk : IDisk
     /// <returns>Null on other systems and after any error, for which .NET then throws its usual exception.</returns>
     private static SafeFileHandle? TryOpenThroughLibC(string path, FileOpenMode opening)
     {
-        if (!OperatingSystem.IsLinux() || RuntimeInformation.ProcessArchitecture is not (Architecture.X64 or Architecture.Arm64)) return null;
+        if (!OperatingSystem.IsLinux()
+            || RuntimeInformation.ProcessArchitecture is not (Architecture.X64 or Architecture.Arm64))
+        {
+            return null;
+        }
+
         var access = opening switch
         {
             FileOpenMode.Read => LibC.ReadOnly,
@@ -130,9 +151,9 @@ public sealed class PhysicalDisk : IDisk
         return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
-    // On Linux, .NET locks a file with flock and Java with fcntl, and neither lock blocks the other. Java's kind of fcntl lock belongs to the
-    // process, and is released when the process closes any descriptor of the file. The kind used here belongs to the open file. Windows and macOS
-    // have one kind of lock for both runtimes.
+    // On Linux, .NET locks a file with flock and Java with fcntl, and neither lock blocks the other. Java's kind of
+    // fcntl lock belongs to the process, and is released when the process closes any descriptor of the file. The kind
+    // used here belongs to the open file. Windows and macOS have one kind of lock for both runtimes.
     private static bool TryLockForJava(SafeFileHandle file)
     {
         if (!OperatingSystem.IsLinux())
@@ -179,7 +200,11 @@ public sealed class PhysicalDisk : IDisk
             while (total < destination.Length)
             {
                 var read = ReadSome(position + total, destination[total..]);
-                if (read == 0) break;
+                if (read == 0)
+                {
+                    break;
+                }
+
                 total += read;
             }
             return total;
@@ -196,7 +221,10 @@ public sealed class PhysicalDisk : IDisk
         public void Evict(long position, long length)
         {
             // Ignore the result: the call is only advice, and never changes the file's content.
-            if (OperatingSystem.IsLinux()) _ = LibC.Advise(handle, (nint)position, (nint)length, LibC.DontNeed);
+            if (OperatingSystem.IsLinux())
+            {
+                _ = LibC.Advise(handle, (nint)position, (nint)length, LibC.DontNeed);
+            }
         }
 
         public void Dispose() => handle.Dispose();
@@ -207,8 +235,15 @@ public sealed class PhysicalDisk : IDisk
             if (EventLoop.OfThread is not null)
             {
                 var cachedBytes = CachedFile.Read(handle, position, destination, out var needsDisk);
-                if (cachedBytes > 0) return cachedBytes;
-                if (needsDisk) EventLoop.HandOff();
+                if (cachedBytes > 0)
+                {
+                    return cachedBytes;
+                }
+
+                if (needsDisk)
+                {
+                    EventLoop.HandOff();
+                }
             }
             return RandomAccess.Read(handle, destination, position);
         }
@@ -243,7 +278,9 @@ internal static partial class LibC
     [LibraryImport("libc", EntryPoint = "setpriority")]
     public static partial int SetPriority(int which, int who, int niceness);
 
-    /// <summary>The <c>struct flock</c> of 64-bit Linux: a range of a file. If start and length are 0, it covers the whole file.</summary>
+    /// <summary>
+    /// The <c>struct flock</c> of 64-bit Linux: a range of a file. If start and length are 0, it covers the whole file.
+    /// </summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct FileLock
     {

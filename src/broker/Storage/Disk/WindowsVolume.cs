@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Storage;
 
-/// <summary>On Windows, <see cref="DriveInfo"/> knows only drive letters: no network shares, and no volumes that are mounted in a folder.</summary>
+/// <summary>
+/// On Windows, <see cref="DriveInfo"/> knows only drive letters: no network shares, and no volumes that are mounted in
+/// a folder.
+/// </summary>
 internal static partial class WindowsVolume
 {
     public static (long TotalBytes, long UsableBytes) MeasureSpace(string folder)
@@ -12,12 +15,18 @@ internal static partial class WindowsVolume
         if (!GetDiskFreeSpace(path, out var usable, out var total, out _))
         {
             var code = Marshal.GetHRForLastWin32Error();
-            throw new IOException($"Cannot measure the free space of '{folder}': {Marshal.GetLastPInvokeErrorMessage()}", code);
+            throw new IOException(
+                $"Cannot measure the free space of '{folder}': {Marshal.GetLastPInvokeErrorMessage()}", code);
         }
         return (total, usable);
     }
 
-    [LibraryImport("kernel32", EntryPoint = "GetDiskFreeSpaceExW", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
+    [LibraryImport(
+        "kernel32",
+        EntryPoint = "GetDiskFreeSpaceExW",
+        SetLastError = true,
+        StringMarshalling = StringMarshalling.Utf16)]
     [return: MarshalAs(UnmanagedType.Bool)]
-    private static partial bool GetDiskFreeSpace(string folder, out long usableBytes, out long totalBytes, out long freeBytes);
+    private static partial bool GetDiskFreeSpace(
+        string folder, out long usableBytes, out long totalBytes, out long freeBytes);
 }

@@ -5,25 +5,35 @@ namespace Milena.Storage;
 /// <summary>A segment with the limits that its batches must keep.</summary>
 /// <param name="Size">The position at which reading ends.</param>
 /// <param name="EndOffset">The next segment's base offset, or the log end offset.</param>
-/// <param name="MayEndEarly">Whether offsets may be missing between the last batch and <paramref name="EndOffset"/>.</param>
+/// <param name="MayEndEarly">
+/// Whether offsets may be missing between the last batch and <paramref name="EndOffset"/>.
+/// </param>
 internal readonly record struct SegmentBounds(Segment Segment, int Size, long EndOffset, bool MayEndEarly);
 
 /// <param name="Start">Where the range begins in the buffer.</param>
 internal readonly record struct BufferedRange(PooledBytes Buffer, int Start);
 
-/// <summary>Iterates over the batches of a segment, and stops with a <see cref="Fault"/> at the first one that is not intact.</summary>
+/// <summary>
+/// Iterates over the batches of a segment, and stops with a <see cref="Fault"/> at the first one that is not intact.
+/// </summary>
 /// <remarks>
-/// A batch's CRC covers neither its base offset nor its leader epoch. The offset is checked against the batches on both sides, and the epoch against
-/// the log's list of epochs. A changed offset stays unnoticed only if the batch still fits into a gap that compaction has left.
+/// A batch's CRC covers neither its base offset nor its leader epoch. The offset is checked against the batches on both
+/// sides, and the epoch against the log's list of epochs. A changed offset stays unnoticed only if the batch still fits
+/// into a gap that compaction has left.
 /// </remarks>
 /// <param name="epochs">Null while the list is being rebuilt: epochs must then only ascend.</param>
 /// <param name="readBytes">How much is read at once.</param>
-internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, int readBytes = 1 << 18, CleanerThrottle? throttle = null) : IDisposable
+internal sealed class BatchReader(
+    SegmentBounds bounds, LeaderEpochs? epochs, int readBytes = 1 << 18, CleanerThrottle? throttle = null) : IDisposable
 {
-    /// <summary>A longer batch is loaded only if another one follows it, so that a damaged length takes no gigabyte of memory.</summary>
+    /// <summary>
+    /// A longer batch is loaded only if another one follows it, so that a damaged length takes no gigabyte of memory.
+    /// </summary>
     private const int MaxTrustedBytes = 16 << 20;
 
-    /// <summary>A follower begins a segment after a gap if the gap does not fit into a segment's 31-bit offsets.</summary>
+    /// <summary>
+    /// A follower begins a segment after a gap if the gap does not fit into a segment's 31-bit offsets.
+    /// </summary>
     private const long MinGapBetweenSegments = 1 << 30;
 
     private PooledBytes? _buffer;
@@ -59,7 +69,9 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     /// <summary>The leader epoch of the last intact batch.</summary>
     public int Epoch { get; set; } = int.MinValue;
 
-    /// <summary>The leader epoch of the next segment's first batch, against which this segment's last batch is checked.</summary>
+    /// <summary>
+    /// The leader epoch of the next segment's first batch, against which this segment's last batch is checked.
+    /// </summary>
     public int? FollowingEpoch { get; init; }
 
     public bool IsLast => Next == bounds.Size || NextOffset == bounds.EndOffset;
@@ -87,12 +99,24 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         return isIndexValid;
     }
 
-    /// <summary>Moves to the position at which an earlier read has ended, if a batch with that base offset is there.</summary>
-    /// <param name="needsBatch">True if the batch is read in any case, so that one read can bring it with its header.</param>
+    /// <summary>
+    /// Moves to the position at which an earlier read has ended, if a batch with that base offset is there.
+    /// </summary>
+    /// <param name="needsBatch">
+    /// True if the batch is read in any case, so that one read can bring it with its header.
+    /// </param>
     public bool TryResume(long offset, int position, bool needsBatch)
     {
-        if (needsBatch) LoadBytes(position, RecordBatchHeader.Size, readBytes);
-        if (!TryReadHeader(position, out var header) || header.BaseOffset != offset) return false;
+        if (needsBatch)
+        {
+            LoadBytes(position, RecordBatchHeader.Size, readBytes);
+        }
+
+        if (!TryReadHeader(position, out var header) || header.BaseOffset != offset)
+        {
+            return false;
+        }
+
         Next = position;
         NextOffset = offset;
         return true;
@@ -103,7 +127,11 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
     public bool MoveNext()
     {
-        if (Fault is not null || NextOffset >= bounds.EndOffset) return false;
+        if (Fault is not null || NextOffset >= bounds.EndOffset)
+        {
+            return false;
+        }
+
         if (Next >= bounds.Size)
         {
             var isGapAllowed = bounds.MayEndEarly || bounds.EndOffset - NextOffset >= MinGapBetweenSegments;
@@ -115,7 +143,11 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
             return false;
         }
         Fault = FindFaultAt(Next, out _header);
-        if (Fault is not null) return false;
+        if (Fault is not null)
+        {
+            return false;
+        }
+
         Position = Next;
         Next += _header.SizeInBytes;
         NextOffset = _header.NextOffset;
@@ -145,10 +177,17 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         return damage;
     }
 
-    /// <summary>Gives the buffer to the caller, if it holds that range of the file and is no larger than <paramref name="maxCapacity"/>.</summary>
+    /// <summary>
+    /// Gives the buffer to the caller, if it holds that range of the file and is no larger than
+    /// <paramref name="maxCapacity"/>.
+    /// </summary>
     public BufferedRange? TryTakeBuffer(int position, int length, int maxCapacity)
     {
-        if (_buffer is not { } buffer || buffer.Capacity > maxCapacity || !IsBuffered(position, length)) return null;
+        if (_buffer is not { } buffer || buffer.Capacity > maxCapacity || !IsBuffered(position, length))
+        {
+            return null;
+        }
+
         _buffer = null;
         _bufferedBytes = 0;
         return new BufferedRange(buffer, position - _bufferedFrom);
@@ -156,7 +195,8 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
     public void Dispose() => _buffer?.Dispose();
 
-    private bool IsBuffered(int position, int bytes) => position >= _bufferedFrom && position - _bufferedFrom <= _bufferedBytes - bytes;
+    private bool IsBuffered(int position, int bytes) =>
+        position >= _bufferedFrom && position - _bufferedFrom <= _bufferedBytes - bytes;
 
     /// <param name="header">The header of the batch at <see cref="Next"/>.</param>
     private bool IsContiguousWithNeighbours(in RecordBatchHeader header) =>
@@ -170,7 +210,10 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         if (TryPeek(out var damaged))
         {
             position = Next + damaged.SizeInBytes;
-            if (FindFaultAt(position, out header) is null && header.BaseOffset <= damaged.NextOffset) return true;
+            if (FindFaultAt(position, out header) is null && header.BaseOffset <= damaged.NextOffset)
+            {
+                return true;
+            }
         }
 
         // Then try every position at which a header would have the current magic byte.
@@ -185,13 +228,19 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
             }
 
             position += distance;
-            if (FindFaultAt(position, out header) is null && !MayBeRecordValue(position, header)) return true;
+            if (FindFaultAt(position, out header) is null && !MayBeRecordValue(position, header))
+            {
+                return true;
+            }
         }
         header = default;
         return false;
     }
 
-    /// <summary>A record's value may be an intact batch. The rest of the record then follows it, not a header or preallocated space.</summary>
+    /// <summary>
+    /// A record's value may be an intact batch. The rest of the record then follows it, not a header or preallocated
+    /// space.
+    /// </summary>
     private bool MayBeRecordValue(int position, in RecordBatchHeader header)
     {
         if (header.BaseOffset == NextOffset)
@@ -212,16 +261,41 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
     private string? FindFaultAt(int position, out RecordBatchHeader header)
     {
-        if (!TryReadHeader(position, out header)) return "bytes that are no whole batch";
-        if (header.BaseOffset < NextOffset || !bounds.Segment.CanHold(header.LastOffset) || header.NextOffset > bounds.EndOffset)
+        if (!TryReadHeader(position, out header))
+        {
+            return "bytes that are no whole batch";
+        }
+
+        if (header.BaseOffset < NextOffset
+            || !bounds.Segment.CanHold(header.LastOffset)
+            || header.NextOffset > bounds.EndOffset)
+        {
             return $"a batch with the offset {header.BaseOffset}";
-        // Epochs descend after a crash if a truncation did not reach the disk, and the old leader's records reappear after the new leader's.
-        if (epochs is null && header.LeaderEpoch < Epoch) return $"a batch of the earlier leader epoch {header.LeaderEpoch}";
+        }
+
+        // Epochs descend after a crash if a truncation did not reach the disk, and the old leader's records reappear
+        // after the new leader's.
+        if (epochs is null && header.LeaderEpoch < Epoch)
+        {
+            return $"a batch of the earlier leader epoch {header.LeaderEpoch}";
+        }
+
         if (epochs?.EpochOf(header.LastOffset) is { } epoch && epoch != header.LeaderEpoch)
+        {
             return $"a batch of leader epoch {header.LeaderEpoch} in epoch {epoch}";
-        if (CheckAgainstFollowingBatch(position + header.SizeInBytes, header) is { } fault) return fault;
+        }
+
+        if (CheckAgainstFollowingBatch(position + header.SizeInBytes, header) is { } fault)
+        {
+            return fault;
+        }
+
         var batch = LoadBytes(position, header.SizeInBytes, readBytes);
-        if (batch.IsEmpty) return "a batch that ends too early";
+        if (batch.IsEmpty)
+        {
+            return "a batch that ends too early";
+        }
+
         return RecordBatchHeader.ComputeCrc(batch) == header.Crc ? null : "a batch with a wrong CRC";
     }
 
@@ -234,7 +308,10 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         var isAfterGap = header.BaseOffset > NextOffset;
         var beginsEpoch = epochs is null && header.LeaderEpoch > Epoch;
         var isLong = header.SizeInBytes > MaxTrustedBytes;
-        if (!isAfterGap && !beginsEpoch && !isLong) return null;
+        if (!isAfterGap && !beginsEpoch && !isLong)
+        {
+            return null;
+        }
 
         if (end == bounds.Size)
         {
@@ -278,7 +355,11 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     /// <returns>Empty if the segment or its file ends earlier.</returns>
     private Span<byte> LoadBytes(int position, int bytes, int readAhead)
     {
-        if (bytes > bounds.Size - position) return [];
+        if (bytes > bounds.Size - position)
+        {
+            return [];
+        }
+
         if (!IsBuffered(position, bytes))
         {
             var bytesToRead = Math.Min(Math.Max(bytes, readAhead), bounds.Size - position);

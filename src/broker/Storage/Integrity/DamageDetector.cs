@@ -1,13 +1,20 @@
 namespace Milena.Storage;
 
-/// <summary>Finds the damaged ranges of a log. A reader only marks a segment as suspect; a check reads the whole segment. Thread-safe.</summary>
+/// <summary>
+/// Finds the damaged ranges of a log. A reader only marks a segment as suspect; a check reads the whole segment.
+/// Thread-safe.
+/// </summary>
 /// <param name="reported">The log as the error sink knows it.</param>
 internal sealed class DamageDetector(LogFolder folder, LogSegments segments, LeaderEpochs epochs, Log reported)
 {
     /// <summary>Notes that a reader has met a fault.</summary>
     public void MarkSuspect(Segment segment)
     {
-        if (segment.IsSuspect) return;
+        if (segment.IsSuspect)
+        {
+            return;
+        }
+
         segment.IsSuspect = true;
         folder.Environment.Errors.DamageFound(reported);
     }
@@ -26,7 +33,10 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
     public void CheckSuspects(CancellationToken cancellationToken)
     {
         var unlimitedThrottle = new CleanerThrottle(folder.Environment.Clock, () => double.MaxValue, cancellationToken);
-        foreach (var segment in segments.All.Where(segment => segment.IsSuspect)) CheckSegment(segment, unlimitedThrottle);
+        foreach (var segment in segments.All.Where(segment => segment.IsSuspect))
+        {
+            CheckSegment(segment, unlimitedThrottle);
+        }
     }
 
     /// <summary>Checks all segments. A disk error fails the log, and is not thrown.</summary>
@@ -39,8 +49,15 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
                 var wasClosed = segment.File.IsClosed;
                 var sizeBeforeCheck = segment.Size;
                 var isDamaged = CheckSegment(segment, throttle);
-                if (wasClosed && segment.Size == sizeBeforeCheck) segment.File.TryClose();
-                if (isDamaged) folder.Environment.Errors.DamageFound(reported);
+                if (wasClosed && segment.Size == sizeBeforeCheck)
+                {
+                    segment.File.TryClose();
+                }
+
+                if (isDamaged)
+                {
+                    folder.Environment.Errors.DamageFound(reported);
+                }
             }
         }
         catch (Exception error) when (error is LogIOException or ObjectDisposedException)
@@ -57,7 +74,11 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
         bool isSealed;
         lock (segments.Lock)
         {
-            if (segments.GetBounds(segment) is not { } found || !segment.TryAcquire()) return false;
+            if (segments.GetBounds(segment) is not { } found || !segment.TryAcquire())
+            {
+                return false;
+            }
+
             bounds = found;
             truncations = segments.Truncations;
             isSealed = segment != segments.Active;
@@ -91,14 +112,22 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
     {
         lock (segments.Lock)
         {
-            if (folder.IsClosed || truncations != segments.Truncations || segment.IsMarkedForDeletion) return false;
+            if (folder.IsClosed || truncations != segments.Truncations || segment.IsMarkedForDeletion)
+            {
+                return false;
+            }
+
             var logger = folder.Environment.Logger;
             var newDamage = check.Damage.Where(range => !segment.Damage.Any(known => known.From == range.From));
             foreach (var range in newDamage)
             {
                 StorageEvents.Damaged(logger, folder.TopicPartition, range.From, range.To - 1, range.Reason);
             }
-            if (check.IndexFault is { } fault && !segment.IsDamaged) StorageEvents.Rewrites(logger, segment.Path, fault);
+            if (check.IndexFault is { } fault && !segment.IsDamaged)
+            {
+                StorageEvents.Rewrites(logger, segment.Path, fault);
+            }
+
             segment.Damage = check.Damage;
             segment.NeedsRewrite |= check.IndexFault is not null;
             segment.IsSuspect = false;

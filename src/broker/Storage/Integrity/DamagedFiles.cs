@@ -1,6 +1,9 @@
 namespace Milena.Storage;
 
-/// <summary>The files <c>{offset}.log.damaged</c>: bytes that a log has given up although they may hold intact records. Nothing reads them.</summary>
+/// <summary>
+/// The files <c>{offset}.log.damaged</c>: bytes that a log has given up although they may hold intact records. Nothing
+/// reads them.
+/// </summary>
 internal static class DamagedFiles
 {
     private const string Suffix = LogFiles.LogSuffix + LogFiles.DamagedSuffix;
@@ -29,20 +32,28 @@ internal static class DamagedFiles
     }
 
     /// <summary>Renames a whole segment's file. The caller deletes its indexes.</summary>
-    public static void Keep(IDisk disk, Segment segment) => disk.MoveFile(segment.Path, FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
+    public static void Keep(IDisk disk, Segment segment) =>
+        disk.MoveFile(segment.Path, FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
 
     /// <summary>Deletes the files that begin below the log's first segment: retention has passed them.</summary>
     public static void DeleteBelow(IDisk disk, string folder, long offset)
     {
         foreach (var path in disk.Files(folder))
         {
-            if (LogFiles.TryParse(path, Suffix, out var fileOffset) && fileOffset < offset) disk.DeleteFile(path);
+            if (LogFiles.TryParse(path, Suffix, out var fileOffset) && fileOffset < offset)
+            {
+                disk.DeleteFile(path);
+            }
         }
     }
 
     private static string FindUnusedPath(IDisk disk, string folder, long offset)
     {
-        while (disk.FileExists(LogFiles.Path(folder, offset, Suffix))) offset++;
+        while (disk.FileExists(LogFiles.Path(folder, offset, Suffix)))
+        {
+            offset++;
+        }
+
         return LogFiles.Path(folder, offset, Suffix);
     }
 }

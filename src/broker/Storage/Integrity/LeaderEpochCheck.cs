@@ -17,7 +17,9 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
         return offsetsToCheck.All(MatchesBatchAt);
     }
 
-    /// <param name="latestEpoch">The limit for the log's last batch, which no other batch confirms; null if none is known.</param>
+    /// <param name="latestEpoch">
+    /// The limit for the log's last batch, which no other batch confirms; null if none is known.
+    /// </param>
     [SkipLocalsInit]
     public void Rebuild(int? latestEpoch)
     {
@@ -44,7 +46,11 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
                 }
             }
         }
-        if (previous is { } last && last.Epoch <= (latestEpoch ?? int.MaxValue)) epochs.Assign(last.Epoch, last.StartOffset, write: false);
+        if (previous is { } last && last.Epoch <= (latestEpoch ?? int.MaxValue))
+        {
+            epochs.Assign(last.Epoch, last.StartOffset, write: false);
+        }
+
         epochs.Write(sync: false);
     }
 
@@ -63,8 +69,9 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
     }
 
     /// <summary>
-    /// The epoch for a first batch whose successor has a lower one. The list must begin with this batch, because reads do not check the epoch of
-    /// a batch before the list's start. The old list tells which of the two headers is damaged; without it, the higher epoch counts as raised.
+    /// The epoch for a first batch whose successor has a lower one. The list must begin with this batch, because reads
+    /// do not check the epoch of a batch before the list's start. The old list tells which of the two headers is
+    /// damaged; without it, the higher epoch counts as raised.
     /// </summary>
     private int ChooseEpochOfFirstBatch(EpochStart first, int followingEpoch, EpochHistory oldHistory)
     {

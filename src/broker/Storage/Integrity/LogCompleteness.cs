@@ -1,8 +1,16 @@
 namespace Milena.Storage;
 
-/// <summary>Whether a log may have lost records at its end, and the <see cref="LogSummary"/> by which the next start notices a loss.</summary>
+/// <summary>
+/// Whether a log may have lost records at its end, and the <see cref="LogSummary"/> by which the next start notices a
+/// loss.
+/// </summary>
 internal sealed class LogCompleteness(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LoadedLog loaded, LogRecovery recovery)
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    LeaderEpochs epochs,
+    LoadedLog loaded,
+    LogRecovery recovery)
 {
     private readonly bool _isReplica = recovery.IsReplica;
     private readonly long _committedAtStart = recovery.IsForeign ? 0 : recovery.HighWatermark;
@@ -17,14 +25,21 @@ internal sealed class LogCompleteness(
     {
         Volatile.Write(ref _expectedEndOffset, expectedEndOffset);
         _mayBeIncomplete = true;
-        if (expectedEndOffset > 0) folder.GuardWrite(() => WriteSummary());
+        if (expectedEndOffset > 0)
+        {
+            folder.GuardWrite(() => WriteSummary());
+        }
     }
 
     public void MarkComplete()
     {
         _mayBeIncomplete = false;
         var expectedEndOffset = Interlocked.Exchange(ref _expectedEndOffset, 0);
-        if (expectedEndOffset <= offsets.End) return;
+        if (expectedEndOffset <= offsets.End)
+        {
+            return;
+        }
+
         try
         {
             // Otherwise the summary would still expect the old end offset, and report a loss after the next crash.
@@ -39,16 +54,28 @@ internal sealed class LogCompleteness(
     /// <param name="withActive">True if nothing more is appended.</param>
     public void WriteSummary(bool withActive = false)
     {
-        if (!_isReplica) return;
+        if (!_isReplica)
+        {
+            return;
+        }
+
         lock (folder.CloseLock)
         {
-            if (folder.IsClosed) return;
+            if (folder.IsClosed)
+            {
+                return;
+            }
 
             var omittedSegments = withActive ? 0 : 1;
             var summaries = segments.All.SkipLast(omittedSegments).Select(SegmentSummary.Of);
-            var summary = new LogSummary(segments.GapsBelow, epochs.Checksum, MayBeIncomplete, ExpectedEndOffset, [.. summaries]);
+            var summary =
+                new LogSummary(segments.GapsBelow, epochs.Checksum, MayBeIncomplete, ExpectedEndOffset, [.. summaries]);
             var needsSync = MustSurvivePowerCut(summary, withActive);
-            if (needsSync) folder.SyncIfNew();
+            if (needsSync)
+            {
+                folder.SyncIfNew();
+            }
+
             summary.Write(folder.Disk, folder.FullPath, sync: needsSync);
         }
     }

@@ -3,10 +3,13 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Writes replacements for sealed segments, from their intact batches and from batches that the caller gets from another replica.</summary>
+/// <summary>
+/// Writes replacements for sealed segments, from their intact batches and from batches that the caller gets from
+/// another replica.
+/// </summary>
 /// <remarks>
-/// The log is unchanged until <see cref="Log.TryInstall"/>, so a failed repair costs no record. All indexes are computed from the batches. Every
-/// method blocks on the disk, and may run concurrently with the log's writer.
+/// The log is unchanged until <see cref="Log.TryInstall"/>, so a failed repair costs no record. All indexes are
+/// computed from the batches. Every method blocks on the disk, and may run concurrently with the log's writer.
 /// </remarks>
 public sealed class LogRestore : IDisposable
 {
@@ -28,7 +31,8 @@ public sealed class LogRestore : IDisposable
 
     /// <param name="old">Consecutive segments that the caller holds. This object releases them.</param>
     /// <param name="producers">The state before the first of them.</param>
-    internal LogRestore(Log log, ImmutableArray<SegmentBounds> old, bool keepsIntactBatches, ProducerStates producers, int truncations)
+    internal LogRestore(
+        Log log, ImmutableArray<SegmentBounds> old, bool keepsIntactBatches, ProducerStates producers, int truncations)
     {
         _log = log;
         _oldSegments = old;
@@ -63,7 +67,9 @@ public sealed class LogRestore : IDisposable
     /// <returns>False when the new segments are complete and durable.</returns>
     public bool MoveToMissing() => _missingRangeEnds.MoveNext();
 
-    /// <summary>Takes another replica's batches from <see cref="MissingFrom"/> on. What lies after the missing range is ignored.</summary>
+    /// <summary>
+    /// Takes another replica's batches from <see cref="MissingFrom"/> on. What lies after the missing range is ignored.
+    /// </summary>
     /// <param name="commonEndOffset">The two logs have the same history below it.</param>
     /// <returns>False if the bytes hold nothing that continues this log.</returns>
     public bool Add(ReadOnlySpan<byte> batches, long commonEndOffset)
@@ -73,11 +79,19 @@ public sealed class LogRestore : IDisposable
             && header.SizeInBytes <= batches.Length)
         {
             var batch = batches[..header.SizeInBytes];
-            if (RecordBatchHeader.ComputeCrc(batch) != header.Crc || header.NextOffset <= MissingFrom) break;
+            if (RecordBatchHeader.ComputeCrc(batch) != header.Crc || header.NextOffset <= MissingFrom)
+            {
+                break;
+            }
 
             var startsInMissingRange = header.BaseOffset < MissingTo;
-            var nextOffset = startsInMissingRange ? Math.Min(header.NextOffset, _currentOldSegment.EndOffset) : MissingTo;
-            if (nextOffset > commonEndOffset) break;
+            var nextOffset = startsInMissingRange
+                ? Math.Min(header.NextOffset, _currentOldSegment.EndOffset)
+                : MissingTo;
+            if (nextOffset > commonEndOffset)
+            {
+                break;
+            }
 
             if (startsInMissingRange)
             {
@@ -98,7 +112,9 @@ public sealed class LogRestore : IDisposable
         return MissingFrom > previousMissingFrom;
     }
 
-    /// <summary>Leaves the missing range out, as a gap in the offsets. Only its transaction markers are written again.</summary>
+    /// <summary>
+    /// Leaves the missing range out, as a gap in the offsets. Only its transaction markers are written again.
+    /// </summary>
     public void GiveUp()
     {
         var markers = LostMarkers.Reconstruct(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo);
@@ -125,9 +141,16 @@ public sealed class LogRestore : IDisposable
     public void Dispose()
     {
         _missingRangeEnds.Dispose();
-        foreach (var bounds in _oldSegments) _log.Segments.Release(bounds.Segment);
+        foreach (var bounds in _oldSegments)
+        {
+            _log.Segments.Release(bounds.Segment);
+        }
+
         _writeBuffer.Dispose();
-        foreach (var segment in _newSegments) segment.Dispose();
+        foreach (var segment in _newSegments)
+        {
+            segment.Dispose();
+        }
     }
 
     private bool FitsCurrentSegment(in RecordBatchHeader header)
@@ -165,12 +188,27 @@ public sealed class LogRestore : IDisposable
             {
                 var overlaps = CopyUntilFaultOrOverlap(reader);
                 isComplete = !overlaps && reader.Fault is null;
-                if (reader.Fault is null) break;
+                if (reader.Fault is null)
+                {
+                    break;
+                }
+
                 var damageEndOffset = reader.SkipDamage().To;
-                while (MissingFrom < damageEndOffset) yield return damageEndOffset;
+                while (MissingFrom < damageEndOffset)
+                {
+                    yield return damageEndOffset;
+                }
             }
-            while (!isComplete && MissingFrom < bounds.EndOffset) yield return bounds.EndOffset;
-            if (_endOffset < bounds.EndOffset) AppendEmptyBatch(bounds.EndOffset - 1);
+            while (!isComplete && MissingFrom < bounds.EndOffset)
+            {
+                yield return bounds.EndOffset;
+            }
+
+            if (_endOffset < bounds.EndOffset)
+            {
+                AppendEmptyBatch(bounds.EndOffset - 1);
+            }
+
             FinishTargetSegment();
         }
     }
@@ -180,7 +218,11 @@ public sealed class LogRestore : IDisposable
     {
         while (reader.MoveNext())
         {
-            if (reader.Header.BaseOffset < _endOffset) return true;
+            if (reader.Header.BaseOffset < _endOffset)
+            {
+                return true;
+            }
+
             AppendBatch(reader.Header, reader.Batch);
             MissingFrom = Math.Max(MissingFrom, _endOffset);
         }
@@ -188,7 +230,8 @@ public sealed class LogRestore : IDisposable
     }
 
     /// <summary>A segment must end where the next one begins, or it counts as damaged.</summary>
-    private void AppendEmptyBatch(long offset) => AppendBatch(EmptyBatch.Create(offset, offsets: 1, GetLeaderEpochAt(offset)));
+    private void AppendEmptyBatch(long offset) =>
+        AppendBatch(EmptyBatch.Create(offset, offsets: 1, GetLeaderEpochAt(offset)));
 
     private int GetLeaderEpochAt(long offset)
     {
@@ -221,12 +264,22 @@ public sealed class LogRestore : IDisposable
         {
             var fitsRelativeOffset = header.LastOffset - _endOffset <= int.MaxValue;
             var baseOffset = fitsRelativeOffset ? Math.Min(_endOffset, header.BaseOffset) : header.BaseOffset;
-            _target = new CleanedSegment(_log.Environment, _currentOldSegment.Segment, settings.IndexIntervalBytes, _writeBuffer, throttle: null, baseOffset);
+            _target = new CleanedSegment(
+                _log.Environment,
+                _currentOldSegment.Segment,
+                settings.IndexIntervalBytes,
+                _writeBuffer,
+                throttle: null,
+                baseOffset);
             _newSegments.Add(_target);
         }
         _target.Append(batch);
         _endOffset = header.NextOffset;
-        if (_epochs.Count == 0 || header.LeaderEpoch > _epochs[^1].Epoch) _epochs.Add(new EpochStart(header.LeaderEpoch, header.BaseOffset));
+        if (_epochs.Count == 0 || header.LeaderEpoch > _epochs[^1].Epoch)
+        {
+            _epochs.Add(new EpochStart(header.LeaderEpoch, header.BaseOffset));
+        }
+
         UpdateProducerState(header, batch);
     }
 
@@ -258,13 +311,17 @@ public sealed class LogRestore : IDisposable
             aborted = _currentOldSegment.Segment.Transactions.Entries();
         }
 
-        foreach (var transaction in aborted.Where(entry => entry.LastOffset >= target.Segment.BaseOffset && entry.LastOffset < _endOffset))
+        foreach (var transaction in aborted.Where(
+            entry => entry.LastOffset >= target.Segment.BaseOffset && entry.LastOffset < _endOffset))
         {
             target.Append(transaction);
         }
         _abortedTransactions.Clear();
         target.Finish();
         _target = null;
-        if (Lost.IsEmpty) _snapshots[_endOffset] = ProducerSnapshot.Write(_producers.Producers.Values);
+        if (Lost.IsEmpty)
+        {
+            _snapshots[_endOffset] = ProducerSnapshot.Write(_producers.Producers.Values);
+        }
     }
 }

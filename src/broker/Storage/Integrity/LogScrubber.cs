@@ -10,10 +10,14 @@ public sealed record ScrubSettings(long BytesPerSecond, TimeSpan Interval)
     public static ScrubSettings Default { get; } = new(8 << 20, TimeSpan.FromHours(1));
 }
 
-/// <summary>Reads all logs in the background at a bounded rate, so that damage is found while other replicas still have the records.</summary>
+/// <summary>
+/// Reads all logs in the background at a bounded rate, so that damage is found while other replicas still have the
+/// records.
+/// </summary>
 /// <remarks>A damaged log reports itself to its error sink. Dispose the scrubber before the logs are closed.</remarks>
 /// <param name="logs">Returns the logs that are open now.</param>
-public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings settings, TimeProvider clock, ILogger logger) : IDisposable
+public sealed class LogScrubber(
+    Func<IEnumerable<Log>> logs, ScrubSettings settings, TimeProvider clock, ILogger logger) : IDisposable
 {
     /// <summary>Long enough not to slow the node's startup, and short enough for a node that restarts often.</summary>
     private static readonly TimeSpan MaxFirstPause = TimeSpan.FromSeconds(30);
@@ -31,7 +35,11 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
 
     public void Start()
     {
-        if (settings.BytesPerSecond <= 0) return;
+        if (settings.BytesPerSecond <= 0)
+        {
+            return;
+        }
+
         var loop = SupervisedLoop.Restarts((error, pause) => StorageEvents.ScrubFailed(logger, error, pause));
         _thread = loop.StartThread("milena.scrub", RunScrubLoop, _stopping.Token, ThreadPriority.BelowNormal);
     }
@@ -48,7 +56,11 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
         var pause = settings.Interval < MaxFirstPause ? settings.Interval : MaxFirstPause;
         while (!_stopping.Token.WaitHandle.WaitOne(pause))
         {
-            foreach (var log in logs().ToList()) log.DamageDetector.Scrub(throttle);
+            foreach (var log in logs().ToList())
+            {
+                log.DamageDetector.Scrub(throttle);
+            }
+
             Interlocked.Increment(ref _passes);
             _passCompleted.Notify();
             pause = settings.Interval;

@@ -6,13 +6,17 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>The state of a segment's indexes. Valid only while the segment has this base offset and size.</summary>
-internal readonly record struct SegmentSummary(long BaseOffset, int Size, int OffsetEntries, long LargestTimestamp, uint TransactionsChecksum)
+internal readonly record struct SegmentSummary(
+    long BaseOffset, int Size, int OffsetEntries, long LargestTimestamp, uint TransactionsChecksum)
 {
     public static SegmentSummary Of(Segment segment) =>
         new(segment.BaseOffset, segment.Size, segment.Offsets.Count, segment.LargestTimestamp, segment.Transactions.Checksum);
 }
 
-/// <summary>The file <c>log-summary</c>: checksums for those files of a partition that have none in Kafka's formats. Kafka ignores it.</summary>
+/// <summary>
+/// The file <c>log-summary</c>: checksums for those files of a partition that have none in Kafka's formats. Kafka
+/// ignores it.
+/// </summary>
 /// <remarks>
 /// ASCII lines of decimal numbers, separated by spaces:
 /// <code>
@@ -23,11 +27,17 @@ internal readonly record struct SegmentSummary(long BaseOffset, int Size, int Of
 /// The file may be missing or out of date, as after a crash. A mismatch therefore only makes the log check or rebuild
 /// something, and never drops a record.
 /// </remarks>
-/// <param name="GapsBelow">Up to this offset Kafka's cleaner has left gaps between segments. Elsewhere such a gap is damage.</param>
+/// <param name="GapsBelow">
+/// Up to this offset Kafka's cleaner has left gaps between segments. Elsewhere such a gap is damage.
+/// </param>
 /// <param name="MayBeIncomplete"><inheritdoc cref="Log.MayBeIncomplete"/></param>
 /// <param name="ExpectedEndOffset"><inheritdoc cref="Log.ExpectedEndOffset"/></param>
 internal sealed record LogSummary(
-    long GapsBelow, uint EpochsChecksum, bool MayBeIncomplete, long ExpectedEndOffset, ImmutableArray<SegmentSummary> Segments)
+    long GapsBelow,
+    uint EpochsChecksum,
+    bool MayBeIncomplete,
+    long ExpectedEndOffset,
+    ImmutableArray<SegmentSummary> Segments)
 {
     private const int Version = 0;
     private const int FieldsPerLine = 5;
@@ -36,11 +46,18 @@ internal sealed record LogSummary(
     public static LogSummary? TryRead(IDisk disk, string folder)
     {
         var path = Path.Combine(folder, LogFiles.Summary);
-        if (!disk.FileExists(path)) return null;
+        if (!disk.FileExists(path))
+        {
+            return null;
+        }
+
         var bytes = disk.ReadAll(path).AsSpan();
         var checksumLineStart = bytes.TrimEnd((byte)'\n').LastIndexOf((byte)'\n') + 1;
         var body = bytes[..checksumLineStart];
-        if (body.IsEmpty || !bytes[checksumLineStart..].SequenceEqual(CreateChecksumLine(body))) return null;
+        if (body.IsEmpty || !bytes[checksumLineStart..].SequenceEqual(CreateChecksumLine(body)))
+        {
+            return null;
+        }
 
         var lines = Encoding.ASCII.GetString(body).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var rows = lines.Select(ParseLine).ToList();

@@ -3,32 +3,51 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Works out the transaction markers of a range that is given up, from the transaction indexes and the producers' state.</summary>
+/// <summary>
+/// Works out the transaction markers of a range that is given up, from the transaction indexes and the producers'
+/// state.
+/// </summary>
 /// <remarks>
-/// Consumers skip a producer's records from an aborted transaction's first offset until its marker, so a lost abort marker would hide later commits.
-/// A lost commit marker would join its transaction to the producer's next one when the log is replayed.
+/// Consumers skip a producer's records from an aborted transaction's first offset until its marker, so a lost abort
+/// marker would hide later commits. A lost commit marker would join its transaction to the producer's next one when the
+/// log is replayed.
 /// </remarks>
 internal static class LostMarkers
 {
     /// <param name="before">The producers' state at <paramref name="from"/>.</param>
     /// <returns>In the order of their offsets. Null if a transaction index is damaged too.</returns>
-    public static SortedList<long, (long ProducerId, ControlRecordType Type)>? Reconstruct(Log log, ProducerStates before, long from, long to)
+    public static SortedList<long, (long ProducerId, ControlRecordType Type)>? Reconstruct(
+        Log log, ProducerStates before, long from, long to)
     {
         var markers = new SortedList<long, (long, ControlRecordType)>();
         var segments = log.Segments.All;
         var firstSegmentIndex = Math.Max(0, Array.FindLastIndex(segments, segment => segment.BaseOffset <= from));
-        if (!segments.Skip(firstSegmentIndex).All(segment => segment.Transactions.Verify())) return null;
+        if (!segments.Skip(firstSegmentIndex).All(segment => segment.Transactions.Verify()))
+        {
+            return null;
+        }
 
         // Read the producers before the aborted transactions. A transaction that is aborted in between then counts as
         // open or as aborted, and never as committed.
         var currentProducers = log.DescribeProducers().ToDictionary(producer => producer.ProducerId);
         var aborted = log.AbortedTransactions(from, long.MaxValue);
-        foreach (var entry in aborted.Where(entry => entry.LastOffset < to)) markers[entry.LastOffset] = (entry.ProducerId, ControlRecordType.Abort);
+        foreach (var entry in aborted.Where(entry => entry.LastOffset < to))
+        {
+            markers[entry.LastOffset] = (entry.ProducerId, ControlRecordType.Abort);
+        }
+
         var offset = from;
         foreach (var producerId in FindCommittedProducers(before, from, currentProducers, aborted))
         {
-            while (markers.ContainsKey(offset)) offset++;
-            if (offset < to) markers[offset] = (producerId, ControlRecordType.Commit);
+            while (markers.ContainsKey(offset))
+            {
+                offset++;
+            }
+
+            if (offset < to)
+            {
+                markers[offset] = (producerId, ControlRecordType.Commit);
+            }
         }
         return markers;
     }

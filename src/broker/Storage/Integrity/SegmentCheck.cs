@@ -4,7 +4,9 @@ using Milena.Model;
 namespace Milena.Storage;
 
 /// <summary>The result of reading a whole segment, and of comparing its indexes with its batches.</summary>
-/// <param name="IndexFault">Why the segment's files must be written again from its batches; null if they need not.</param>
+/// <param name="IndexFault">
+/// Why the segment's files must be written again from its batches; null if they need not.
+/// </param>
 internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string? IndexFault)
 {
     /// <param name="isSealed">False if the indexes may grow beyond the bounds meanwhile.</param>
@@ -24,15 +26,37 @@ internal sealed record SegmentCheck(ImmutableArray<DamagedRange> Damage, string?
             {
                 var header = reader.Header;
                 largestTimestamp = Math.Max(largestTimestamp, header.MaxTimestamp);
-                if (offsetCursor.Current == (header.LastOffset, reader.Position)) offsetCursor.MoveNext();
-                if (timeCursor.Current is { } entry && MatchesBatch(entry, header)) timeCursor.MoveNext();
+                if (offsetCursor.Current == (header.LastOffset, reader.Position))
+                {
+                    offsetCursor.MoveNext();
+                }
+
+                if (timeCursor.Current is { } entry && MatchesBatch(entry, header))
+                {
+                    timeCursor.MoveNext();
+                }
             }
-            if (reader.Fault is null) break;
+            if (reader.Fault is null)
+            {
+                break;
+            }
+
             damage.Add(reader.SkipDamage());
         }
-        if (damage.Count > 0) return new SegmentCheck(damage.ToImmutable(), null);
-        if (!isFilePresent) return new SegmentCheck([], "its file is deleted");
-        if (!segment.Transactions.Verify()) return new SegmentCheck([], "its transaction index is damaged");
+        if (damage.Count > 0)
+        {
+            return new SegmentCheck(damage.ToImmutable(), null);
+        }
+
+        if (!isFilePresent)
+        {
+            return new SegmentCheck([], "its file is deleted");
+        }
+
+        if (!segment.Transactions.Verify())
+        {
+            return new SegmentCheck([], "its transaction index is damaged");
+        }
 
         if (offsetCursor.Current is { } offsetEntry && ShouldHaveMatched(offsetEntry.Offset))
         {

@@ -4,7 +4,12 @@ namespace Milena.Storage;
 
 /// <summary>Replaces damaged segments of a log with those that a <see cref="LogRestore"/> writes.</summary>
 internal sealed class SegmentRepair(
-    LogFolder folder, LogSegments segments, LogOffsets offsets, LeaderEpochs epochs, LogProducers producers, LogFlusher flusher,
+    LogFolder folder,
+    LogSegments segments,
+    LogOffsets offsets,
+    LeaderEpochs epochs,
+    LogProducers producers,
+    LogFlusher flusher,
     CompactionState compaction)
 {
     /// <summary>The number of repairs since the log was opened.</summary>
@@ -21,19 +26,30 @@ internal sealed class SegmentRepair(
             allSegments = segments.All;
             truncations = segments.Truncations;
             var damagedIndex = Array.FindIndex(allSegments, segment => segment.BaseOffset == baseOffset);
-            if (folder.IsClosed || damagedIndex < 0 || damagedIndex == allSegments.Length - 1) return null;
-            if (allSegments[damagedIndex].Damage.IsEmpty && LacksEarlierTransactions(allSegments[damagedIndex])) return null;
+            if (folder.IsClosed || damagedIndex < 0 || damagedIndex == allSegments.Length - 1)
+            {
+                return null;
+            }
+
+            if (allSegments[damagedIndex].Damage.IsEmpty && LacksEarlierTransactions(allSegments[damagedIndex]))
+            {
+                return null;
+            }
 
             var indexesToReplace = copiesAll ? Enumerable.Range(0, allSegments.Length - 1) : [damagedIndex];
             oldSegments = [.. indexesToReplace.Select(index => segments.BoundsOf(allSegments, index))];
             // The log holds each of its segments, so this cannot fail under the lock.
-            foreach (var bounds in oldSegments) bounds.Segment.TryAcquire();
+            foreach (var bounds in oldSegments)
+            {
+                bounds.Segment.TryAcquire();
+            }
         }
         var states = new ProducerStates { OwnFromEpoch = folder.Settings.OwnFromEpoch };
         var restore = new LogRestore(log, oldSegments, keepsIntactBatches: !copiesAll, states, truncations);
         try
         {
-            new ProducerRebuild(folder.Environment, folder.FullPath, allSegments, states).Run(oldSegments[0].Segment.BaseOffset, force: true);
+            new ProducerRebuild(folder.Environment, folder.FullPath, allSegments, states)
+                .Run(oldSegments[0].Segment.BaseOffset, force: true);
             return restore;
         }
         catch
@@ -51,12 +67,29 @@ internal sealed class SegmentRepair(
         folder.GuardWrite(() => compaction.Purged.Raise(Math.Min(sourcePurgedOffset, restore.EndOffset)));
         segments.Change(() =>
         {
-            if (restore.Truncations != segments.Truncations || !segments.HasSealed(oldSegments)) return;
-            if (!restore.Lost.IsEmpty) KeepDamagedFiles(oldSegments);
-            if (LacksEarlierTransactions(oldSegments[0])) Array.ForEach(restore.New, MarkReplayedAcrossDamage);
+            if (restore.Truncations != segments.Truncations || !segments.HasSealed(oldSegments))
+            {
+                return;
+            }
+
+            if (!restore.Lost.IsEmpty)
+            {
+                KeepDamagedFiles(oldSegments);
+            }
+
+            if (LacksEarlierTransactions(oldSegments[0]))
+            {
+                Array.ForEach(restore.New, MarkReplayedAcrossDamage);
+            }
+
             segments.Swap(oldSegments, restore.New);
-            // The other replica may have compacted less. Counting a truncation also ends a compaction pass that has read the old segments.
-            if (restore.HasCopied) compaction.LowerCleanedOffset(oldSegments[0].BaseOffset);
+            // The other replica may have compacted less. Counting a truncation also ends a compaction pass that has
+            // read the old segments.
+            if (restore.HasCopied)
+            {
+                compaction.LowerCleanedOffset(oldSegments[0].BaseOffset);
+            }
+
             flusher.OnTruncated(long.MaxValue);
             epochs.Restore(restore.Epochs, restore.EndOffset, offsets.Start);
 
@@ -75,8 +108,9 @@ internal sealed class SegmentRepair(
     }
 
     /// <summary>
-    /// Whether the segment needs a new transaction index, and the transactions that are open at its start are unknown because of earlier damage.
-    /// An index written now could show a committed transaction, whose marker is damaged, as a part of a later one that was aborted.
+    /// Whether the segment needs a new transaction index, and the transactions that are open at its start are unknown
+    /// because of earlier damage. An index written now could show a committed transaction, whose marker is damaged, as
+    /// a part of a later one that was aborted.
     /// </summary>
     private bool LacksEarlierTransactions(Segment segment)
     {
@@ -101,7 +135,9 @@ internal sealed class SegmentRepair(
         segment.WasReplayedAcrossDamage = true;
     }
 
-    /// <summary>The intact batches are in the new segments. What was given up may still be of use to an operator.</summary>
+    /// <summary>
+    /// The intact batches are in the new segments. What was given up may still be of use to an operator.
+    /// </summary>
     private void KeepDamagedFiles(Segment[] old)
     {
         foreach (var segment in old.Where(segment => segment.Size > 0 && segment.IsFilePresent))
@@ -111,14 +147,17 @@ internal sealed class SegmentRepair(
     }
 
     /// <summary>
-    /// If the log was recovered across the damage, it has missed producers' batches. The next segment is then written again too, until the restored
-    /// state agrees with the stored one.
+    /// If the log was recovered across the damage, it has missed producers' batches. The next segment is then written
+    /// again too, until the restored state agrees with the stored one.
     /// </summary>
     private void RestoreProducers(LogRestore restore)
     {
         var disk = folder.Disk;
         var nextSegment = segments.All[LogSegments.FindFloorIndex(segments.All, restore.EndOffset)];
-        if (!restore.Snapshots.TryGetValue(restore.EndOffset, out var restoredSnapshot)) return;
+        if (!restore.Snapshots.TryGetValue(restore.EndOffset, out var restoredSnapshot))
+        {
+            return;
+        }
 
         var matchesStoredState = HasSameOpenTransactions(folder.SnapshotPath(restore.EndOffset), restoredSnapshot);
         foreach (var (offset, snapshot) in restore.Snapshots)
@@ -159,5 +198,8 @@ internal sealed class SegmentRepair(
     }
 
     private static HashSet<(long, long)> GetOpenTransactions(List<ProducerState> states) =>
-        [.. states.Where(producer => producer.InTransaction).Select(producer => (producer.ProducerId, producer.TransactionFirstOffset))];
+        [
+            .. states.Where(producer => producer.InTransaction)
+                .Select(producer => (producer.ProducerId, producer.TransactionFirstOffset)),
+        ];
 }

@@ -6,15 +6,24 @@ namespace Milena.Storage;
 public static class KeyBatches
 {
     /// <summary>Reads the batch that holds an entry's offset, or else the next one. Thread-safe.</summary>
-    /// <param name="batch">Gets the checked batch in place of its content. It is left empty with an error, and at the log's end.</param>
+    /// <param name="batch">
+    /// Gets the checked batch in place of its content. It is left empty with an error, and at the log's end.
+    /// </param>
     /// <returns>As <see cref="LogReadInfo.Error"/>.</returns>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public static ErrorCode Read(Log log, in KeyEntry entry, PooledBytes batch)
     {
         batch.Clear();
-        if (TryReadAtHintedPosition(log, entry, batch)) return ErrorCode.None;
+        if (TryReadAtHintedPosition(log, entry, batch))
+        {
+            return ErrorCode.None;
+        }
+
         using var slice = log.Read(entry.Offset, long.MaxValue, maxBytes: 0, atLeastOneBatch: true, out var info);
-        if (slice is null) return info.Error;
+        if (slice is null)
+        {
+            return info.Error;
+        }
 
         var destination = batch.Free(info.FirstBatchBytes)[..info.FirstBatchBytes];
         var bytesRead = slice.Read(0, destination);
@@ -32,9 +41,14 @@ public static class KeyBatches
     /// <exception cref="InvalidDataException">They cannot be unpacked.</exception>
     public static PooledBytes? Unpack(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
     {
-        if (header.Codec == CompressionCodec.None || header.RecordCount == 0) return null;
+        if (header.Codec == CompressionCodec.None || header.RecordCount == 0)
+        {
+            return null;
+        }
+
         var section = batch[RecordBatchHeader.Size..];
-        if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var records, out var reason))
+        if (!Compression.TryDecompress(
+            header.Codec, section, Compression.MaxDecompressedBound, out var records, out var reason))
         {
             throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {reason}");
         }
@@ -69,10 +83,23 @@ public static class KeyBatches
     private static bool TryReadAtHintedPosition(Log log, in KeyEntry entry, PooledBytes batch)
     {
         var segments = log.Segments.All;
-        if (entry.Position == KeyEntry.NoPosition || entry.Offset < Math.Max(log.LogStartOffset, GetFirstUncompactedOffset(log))) return false;
-        if (log.Failure is not null || entry.Offset < segments[0].BaseOffset) return false;
+        if (entry.Position == KeyEntry.NoPosition
+            || entry.Offset < Math.Max(log.LogStartOffset, GetFirstUncompactedOffset(log)))
+        {
+            return false;
+        }
+
+        if (log.Failure is not null || entry.Offset < segments[0].BaseOffset)
+        {
+            return false;
+        }
+
         var segment = segments[LogSegments.FindFloorIndex(segments, entry.Offset)];
-        if (!segment.TryAcquire()) return false;
+        if (!segment.TryAcquire())
+        {
+            return false;
+        }
+
         try
         {
             var bytes = batch.Free(entry.BatchBytes)[..entry.BatchBytes];

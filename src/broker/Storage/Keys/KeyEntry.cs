@@ -4,7 +4,9 @@ using System.Runtime.InteropServices;
 namespace Milena.Storage;
 
 /// <summary>Stands for a key, or for an append id of a key, in the key index.</summary>
-/// <remarks>95 bits of XXH128. Among a billion keys of one partition, two are equal with a chance of 1 in 10^11.</remarks>
+/// <remarks>
+/// 95 bits of XXH128. Among a billion keys of one partition, two are equal with a chance of 1 in 10^11.
+/// </remarks>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct KeyHash(ulong High, uint Low)
 {
@@ -27,7 +29,10 @@ public readonly record struct KeyHash(ulong High, uint Low)
 }
 
 /// <summary>One record in the key index. Its 32 bytes in memory, little-endian, are also those in a file.</summary>
-/// <remarks>The place of the record's batch saves a search in the segment. It is a hint, because compaction and repairs move batches.</remarks>
+/// <remarks>
+/// The place of the record's batch saves a search in the segment. It is a hint, because compaction and repairs move
+/// batches.
+/// </remarks>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct KeyEntry
 {
@@ -37,7 +42,13 @@ public readonly record struct KeyEntry
     // The batch's size, or its bitwise complement (negative) while the record may belong to an aborted transaction.
     private readonly int _batchBytes;
 
-    internal KeyEntry(KeyHash hash, long offset, int offsetDelta = 0, int position = NoPosition, int batchBytes = 0, bool mayBeAborted = false)
+    internal KeyEntry(
+        KeyHash hash,
+        long offset,
+        int offsetDelta = 0,
+        int position = NoPosition,
+        int batchBytes = 0,
+        bool mayBeAborted = false)
     {
         Hash = hash;
         Offset = offset;
@@ -79,7 +90,9 @@ public readonly record struct KeyEntry
     }
 }
 
-/// <summary>The offsets that a part of the key index covers, and the last batch in them, by which a different log is recognized.</summary>
+/// <summary>
+/// The offsets that a part of the key index covers, and the last batch in them, by which a different log is recognized.
+/// </summary>
 /// <param name="To">Exclusive.</param>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal readonly record struct KeyRange(long From, long To, int LastEpoch, uint LastCrc);

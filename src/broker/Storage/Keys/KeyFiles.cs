@@ -5,8 +5,13 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Loads, writes and deletes the runs of a key index in the log's folder. Every method blocks on the disk.</summary>
-/// <remarks>A failure here never fails the log, because the index can be rebuilt. Nothing is changed in the folder of a closed log.</remarks>
+/// <summary>
+/// Loads, writes and deletes the runs of a key index in the log's folder. Every method blocks on the disk.
+/// </summary>
+/// <remarks>
+/// A failure here never fails the log, because the index can be rebuilt. Nothing is changed in the folder of a closed
+/// log.
+/// </remarks>
 internal sealed class KeyFiles(Log log)
 {
     private const int PagesPerWrite = 32;
@@ -15,12 +20,18 @@ internal sealed class KeyFiles(Log log)
 
     private Guid TopicId => log.TopicId ?? Guid.Empty;
 
-    /// <summary>Durably deletes the runs that reach beyond a log's new end. The log calls it before other records can take those offsets.</summary>
+    /// <summary>
+    /// Durably deletes the runs that reach beyond a log's new end. The log calls it before other records can take those
+    /// offsets.
+    /// </summary>
     public static void DeleteAbove(IDisk disk, string folder, IEnumerable<string> files, long endOffset)
     {
         var obsoletePaths = files.Where(path => IsRunEndingAbove(path, endOffset)).ToList();
         obsoletePaths.ForEach(disk.DeleteFile);
-        if (obsoletePaths.Count > 0) disk.SyncFolder(folder);
+        if (obsoletePaths.Count > 0)
+        {
+            disk.SyncFolder(folder);
+        }
     }
 
     /// <summary>Opens the runs that follow each other and describe this log, and deletes all others.</summary>
@@ -30,8 +41,14 @@ internal sealed class KeyFiles(Log log)
         List<KeyRun> intactRuns = [];
         foreach (var path in paths)
         {
-            if (KeyRun.TryOpen(Folder.Disk, path, TopicId) is { } run) intactRuns.Add(run);
-            else StorageEvents.Unreadable(log.Environment.Logger, path);
+            if (KeyRun.TryOpen(Folder.Disk, path, TopicId) is { } run)
+            {
+                intactRuns.Add(run);
+            }
+            else
+            {
+                StorageEvents.Unreadable(log.Environment.Logger, path);
+            }
         }
 
         // A crash may leave a merged run beside its parts. Of the runs with the same start, take the longest.
@@ -44,7 +61,11 @@ internal sealed class KeyFiles(Log log)
                 chain.Add(run);
             }
         }
-        foreach (var path in paths.Except(chain.Select(run => run.Path))) Delete(path);
+        foreach (var path in paths.Except(chain.Select(run => run.Path)))
+        {
+            Delete(path);
+        }
+
         return [.. chain];
     }
 
@@ -52,7 +73,12 @@ internal sealed class KeyFiles(Log log)
     /// <param name="maxCount">An upper bound of their number.</param>
     /// <param name="truncations">The log's truncation count when the entries were read.</param>
     /// <exception cref="OperationCanceledException">Also if the log was truncated since.</exception>
-    public KeyRun Write(KeyRange range, IEnumerable<KeyEntry> sorted, long maxCount, int truncations, CancellationToken cancellationToken)
+    public KeyRun Write(
+        KeyRange range,
+        IEnumerable<KeyEntry> sorted,
+        long maxCount,
+        int truncations,
+        CancellationToken cancellationToken)
     {
         var path = Path.Combine(Folder.FullPath, $"{range.From:D20}-{range.To:D20}{KeyRun.Suffix}");
         var temporaryPath = path + LogFiles.TemporarySuffix;
@@ -68,10 +94,15 @@ internal sealed class KeyFiles(Log log)
             // Under this lock, a truncation either sees the file or is seen here.
             lock (log.Segments.Lock)
             {
-                if (truncations != log.Segments.Truncations) throw new OperationCanceledException("The log was truncated.");
+                if (truncations != log.Segments.Truncations)
+                {
+                    throw new OperationCanceledException("The log was truncated.");
+                }
+
                 Folder.ThrowIfUnusable();
                 Folder.Disk.MoveFile(temporaryPath, path);
-                return KeyRun.TryOpen(Folder.Disk, path, TopicId) ?? throw new IOException($"'{path}' does not hold what was written to it.");
+                return KeyRun.TryOpen(Folder.Disk, path, TopicId)
+                    ?? throw new IOException($"'{path}' does not hold what was written to it.");
             }
         }
         catch
@@ -105,13 +136,19 @@ internal sealed class KeyFiles(Log log)
     }
 
     private List<string> ListRunPaths() =>
-        RunWhileLogIsOpen(() => Folder.Disk.Files(Folder.FullPath).Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal)).ToList());
+        RunWhileLogIsOpen(
+            () => Folder.Disk.Files(Folder.FullPath)
+                .Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal))
+                .ToList());
 
     private void Delete(string path)
     {
         lock (Folder.CloseLock)
         {
-            if (!Folder.IsClosed) Folder.Disk.DeleteFile(path);
+            if (!Folder.IsClosed)
+            {
+                Folder.Disk.DeleteFile(path);
+            }
         }
     }
 
@@ -129,9 +166,20 @@ internal sealed class KeyFiles(Log log)
     private bool MatchesLog(in KeyRange range)
     {
         var lastOffset = range.To - 1;
-        if (lastOffset < log.LogStartOffset) return true;
-        if (range.To > log.LogEndOffset || log.LeaderEpochs.EpochOf(lastOffset) != range.LastEpoch) return false;
-        if (lastOffset < KeyBatches.GetFirstUncompactedOffset(log)) return true;
+        if (lastOffset < log.LogStartOffset)
+        {
+            return true;
+        }
+
+        if (range.To > log.LogEndOffset || log.LeaderEpochs.EpochOf(lastOffset) != range.LastEpoch)
+        {
+            return false;
+        }
+
+        if (lastOffset < KeyBatches.GetFirstUncompactedOffset(log))
+        {
+            return true;
+        }
 
         // A single broker that has lost records may write others in the same epoch, so compare the CRC too.
         using var batch = new PooledBytes(RecordBatchHeader.Size);
@@ -146,7 +194,12 @@ internal sealed class KeyFiles(Log log)
             && header.Crc == range.LastCrc;
     }
 
-    private void WriteContent(IDiskFile file, KeyRange range, IEnumerable<KeyEntry> sorted, long maxCount, CancellationToken cancellationToken)
+    private void WriteContent(
+        IDiskFile file,
+        KeyRange range,
+        IEnumerable<KeyEntry> sorted,
+        long maxCount,
+        CancellationToken cancellationToken)
     {
         var stride = (maxCount / KeyRun.PageEntries / KeyRun.MaxFences) + 1;
         var buffer = new byte[PagesPerWrite * KeyRun.PageBytes];
@@ -159,8 +212,15 @@ internal sealed class KeyFiles(Log log)
             count++;
 
             var isBufferFull = page == writtenPages + PagesPerWrite;
-            if (isBufferFull) WritePagesUpTo(page);
-            if (slot == 0 && page % stride == 0) fences.Add(entry.Hash.High);
+            if (isBufferFull)
+            {
+                WritePagesUpTo(page);
+            }
+
+            if (slot == 0 && page % stride == 0)
+            {
+                fences.Add(entry.Hash.High);
+            }
 
             var position = ((page - writtenPages) * KeyRun.PageBytes) + (slot * KeyEntry.Size);
             MemoryMarshal.Write(buffer.AsSpan((int)position), entry);
@@ -181,7 +241,8 @@ internal sealed class KeyFiles(Log log)
                 var page = buffer.AsSpan((int)(index - writtenPages) * KeyRun.PageBytes, KeyRun.PageBytes);
                 MemoryMarshal.Write(page[^sizeof(uint)..], KeyRun.ComputePageChecksum(page, range, index));
             }
-            file.Write(writtenPages * KeyRun.PageBytes, buffer.AsSpan(0, (int)(endPage - writtenPages) * KeyRun.PageBytes));
+            file.Write(
+                writtenPages * KeyRun.PageBytes, buffer.AsSpan(0, (int)(endPage - writtenPages) * KeyRun.PageBytes));
             writtenPages = endPage;
         }
     }

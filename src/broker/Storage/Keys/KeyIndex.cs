@@ -2,13 +2,17 @@ using Milena.Model;
 
 namespace Milena.Storage;
 
-/// <summary>Finds the offsets of a key's records in one log. It follows the log, which knows nothing of it, and can always be rebuilt.</summary>
+/// <summary>
+/// Finds the offsets of a key's records in one log. It follows the log, which knows nothing of it, and can always be
+/// rebuilt.
+/// </summary>
 /// <remarks>
-/// The newest entries are in a <see cref="KeyTable"/>, and older ones in sorted files (<see cref="KeyRun"/>). It covers uncommitted and aborted
-/// records too: the caller decides what counts. Any thread may look up. One thread at a time may call <see cref="Advance"/>, <see cref="AddTiered"/>
-/// and <see cref="Delete"/>, and one more <see cref="Merge"/>.
+/// The newest entries are in a <see cref="KeyTable"/>, and older ones in sorted files (<see cref="KeyRun"/>). It covers
+/// uncommitted and aborted records too: the caller decides what counts. Any thread may look up. One thread at a time
+/// may call <see cref="Advance"/>, <see cref="AddTiered"/> and <see cref="Delete"/>, and one more <see cref="Merge"/>.
 /// <para>
-/// A lookup that returns false could not be answered: the index is not loaded, is damaged, or is behind. <see cref="Advance"/> fixes that.
+/// A lookup that returns false could not be answered: the index is not loaded, is damaged, or is behind.
+/// <see cref="Advance"/> fixes that.
 /// </para>
 /// </remarks>
 public sealed class KeyIndex
@@ -54,7 +58,10 @@ public sealed class KeyIndex
     {
         get
         {
-            lock (_lock) return IsLoaded ? _table!.Range.To : -1;
+            lock (_lock)
+            {
+                return IsLoaded ? _table!.Range.To : -1;
+            }
         }
     }
 
@@ -96,7 +103,11 @@ public sealed class KeyIndex
             entry = null;
             lock (_lock)
             {
-                if (!CoversRange(start, below)) return false;
+                if (!CoversRange(start, below))
+                {
+                    return false;
+                }
+
                 entry = _table!.FindLast(hash, below) ?? _frozenTable?.FindLast(hash, below);
                 runs = _runs;
             }
@@ -131,14 +142,22 @@ public sealed class KeyIndex
             entries = [];
             lock (_lock)
             {
-                if (!CoversRange(from, below)) return false;
+                if (!CoversRange(from, below))
+                {
+                    return false;
+                }
+
                 _frozenTable?.Collect(hash, from, entriesInMemory);
                 _table!.Collect(hash, from, entriesInMemory);
                 runs = _runs;
             }
             try
             {
-                foreach (var run in runs) run.Collect(hash, from, maxCount, entries);
+                foreach (var run in runs)
+                {
+                    run.Collect(hash, from, maxCount, entries);
+                }
+
                 entries.AddRange(entriesInMemory.Take(maxCount - entries.Count));
                 entries.RemoveAll(entry => entry.Offset >= below);
                 return true;
@@ -150,7 +169,9 @@ public sealed class KeyIndex
         }
     }
 
-    /// <summary>For the log's writer: whether a hash surely has no entry from an offset to the log's end. It reads no run.</summary>
+    /// <summary>
+    /// For the log's writer: whether a hash surely has no entry from an offset to the log's end. It reads no run.
+    /// </summary>
     /// <param name="onlyTransactional">Whether only records of transactions count.</param>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     public bool HasNoneSince(KeyHash hash, long offset, bool onlyTransactional = false)
@@ -191,7 +212,11 @@ public sealed class KeyIndex
     {
         lock (_lock)
         {
-            if (!IsLoaded) return false;
+            if (!IsLoaded)
+            {
+                return false;
+            }
+
             var table = _table!;
             var isFull = table.Count >= flushEntries || table.LogBytes >= MaxTableLogBytes;
             if (_frozenTable is not null || isFull)
@@ -206,20 +231,32 @@ public sealed class KeyIndex
     }
 
     /// <summary>Loads the index if it must, follows the log, and writes at most one run. Blocks on the disk.</summary>
-    /// <param name="start">The first offset that the index must cover. What lies below the local log comes by <see cref="AddTiered"/>.</param>
+    /// <param name="start">
+    /// The first offset that the index must cover. What lies below the local log comes by <see cref="AddTiered"/>.
+    /// </param>
     /// <param name="keepFrom">Runs below it are deleted.</param>
     /// <param name="flushEntries">How many entries may stay in memory.</param>
     /// <returns>True if a run was written, and more may be left to do.</returns>
-    /// <exception cref="IOException">A file cannot be read or written. The index stays right, and falls behind.</exception>
+    /// <exception cref="IOException">
+    /// A file cannot be read or written. The index stays right, and falls behind.
+    /// </exception>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
     /// <exception cref="ObjectDisposedException">The log is closed.</exception>
     public bool Advance(long start, long keepFrom, int flushEntries, CancellationToken cancellationToken)
     {
-        if (End < 0) LoadRuns(start);
+        if (End < 0)
+        {
+            LoadRuns(start);
+        }
+
         KeyRun[] obsoleteRuns;
         lock (_lock)
         {
-            if (!IsLoaded) return true;
+            if (!IsLoaded)
+            {
+                return true;
+            }
+
             if (StartOffset > start || _table!.Range.To < start)
             {
                 obsoleteRuns = _runs;
@@ -230,7 +267,10 @@ public sealed class KeyIndex
             else
             {
                 obsoleteRuns = [.. _runs.TakeWhile(run => run.Range.To <= keepFrom)];
-                if (obsoleteRuns.Length > 0) _runs = _runs[obsoleteRuns.Length..];
+                if (obsoleteRuns.Length > 0)
+                {
+                    _runs = _runs[obsoleteRuns.Length..];
+                }
             }
         }
         _files.Delete(obsoleteRuns);
@@ -241,10 +281,16 @@ public sealed class KeyIndex
             cancellationToken.ThrowIfCancellationRequested();
             lock (_lock)
             {
-                if (!IsLoaded || _table!.Range.To >= end) return false;
+                if (!IsLoaded || _table!.Range.To >= end)
+                {
+                    return false;
+                }
 
                 var bytesRead = IndexNextChunk();
-                if (bytesRead < 0) return false;
+                if (bytesRead < 0)
+                {
+                    return false;
+                }
             }
         }
         FlushTable(cancellationToken);
@@ -257,13 +303,25 @@ public sealed class KeyIndex
     {
         lock (_lock)
         {
-            if (!IsLoaded || _table!.Range.To != readAt) return;
-            if (batches.IsEmpty) _table.SkipTo(emptyUntil);
-            else AddBatches(batches, KeyEntry.NoPosition);
+            if (!IsLoaded || _table!.Range.To != readAt)
+            {
+                return;
+            }
+
+            if (batches.IsEmpty)
+            {
+                _table.SkipTo(emptyUntil);
+            }
+            else
+            {
+                AddBatches(batches, KeyEntry.NoPosition);
+            }
         }
     }
 
-    /// <summary>Replaces some runs with one. Blocks on the disk for as long as that takes; lookups and flushes continue.</summary>
+    /// <summary>
+    /// Replaces some runs with one. Blocks on the disk for as long as that takes; lookups and flushes continue.
+    /// </summary>
     /// <inheritdoc cref="Advance"/>
     public void Merge(long keepFrom, CancellationToken cancellationToken)
     {
@@ -277,7 +335,11 @@ public sealed class KeyIndex
 
         var parts = KeyMerge.ChooseRunsToMerge(runs, _log.HighWatermark);
         // Runs that are about to be deleted would leave a gap before a merged run that begins at keepFrom.
-        if (parts.Length == 0 || runs[0].Range.To <= keepFrom) return;
+        if (parts.Length == 0 || runs[0].Range.To <= keepFrom)
+        {
+            return;
+        }
+
         var range = parts[^1].Range with { From = Math.Max(parts[0].Range.From, keepFrom) };
         KeyRun merged;
         try
@@ -308,12 +370,19 @@ public sealed class KeyIndex
         _files.DeleteAll();
     }
 
-    /// <summary>Forgets what is in memory, and closes the files. The next <see cref="Advance"/> loads them again, unless the log is closed.</summary>
+    /// <summary>
+    /// Forgets what is in memory, and closes the files. The next <see cref="Advance"/> loads them again, unless the log
+    /// is closed.
+    /// </summary>
     internal void Close()
     {
         lock (_lock)
         {
-            foreach (var run in _runs) run.Dispose();
+            foreach (var run in _runs)
+            {
+                run.Dispose();
+            }
+
             _runs = [];
             _frozenTable = null;
             _table = null;
@@ -354,7 +423,11 @@ public sealed class KeyIndex
     {
         lock (_lock)
         {
-            if (error is not KeyRunDamagedException { Run: var run } || !_runs.Contains(run)) return;
+            if (error is not KeyRunDamagedException { Run: var run } || !_runs.Contains(run))
+            {
+                return;
+            }
+
             StorageEvents.KeyRunDamaged(_log.Environment.Logger, run.Path, error.Message);
             _damagedRun = run;
             Close();
@@ -364,11 +437,19 @@ public sealed class KeyIndex
     private void LoadRuns(long start)
     {
         Close();
-        if (_damagedRun is { } damaged) _files.Delete([damaged]);
+        if (_damagedRun is { } damaged)
+        {
+            _files.Delete([damaged]);
+        }
+
         _damagedRun = null;
         int truncations;
         // Under the lock, so that no truncation is half done.
-        lock (_log.Segments.Lock) truncations = _log.Segments.Truncations;
+        lock (_log.Segments.Lock)
+        {
+            truncations = _log.Segments.Truncations;
+        }
+
         var runs = _files.Load();
         lock (_lock)
         {
@@ -387,7 +468,11 @@ public sealed class KeyIndex
         int truncations;
         lock (_lock)
         {
-            if (!IsLoaded) return;
+            if (!IsLoaded)
+            {
+                return;
+            }
+
             if (_frozenTable is null)
             {
                 var nextTable = new KeyTable(_table!.Range.To, _log.Environment.MonotonicMs);
@@ -415,15 +500,25 @@ public sealed class KeyIndex
 
     private bool TryCatchUpInline(long end)
     {
-        if (end - _table!.Range.To > MaxInlineOffsets) return false;
+        if (end - _table!.Range.To > MaxInlineOffsets)
+        {
+            return false;
+        }
 
         var totalBytes = 0L;
         while (_table.Range.To < end)
         {
-            if (totalBytes > MaxInlineBytes || _table.Count >= MaxTableEntries) return false;
+            if (totalBytes > MaxInlineBytes || _table.Count >= MaxTableEntries)
+            {
+                return false;
+            }
 
             var bytesRead = IndexNextChunk();
-            if (bytesRead < 0) return false;
+            if (bytesRead < 0)
+            {
+                return false;
+            }
+
             totalBytes += bytesRead;
         }
         return true;
@@ -433,14 +528,23 @@ public sealed class KeyIndex
     private int IndexNextChunk()
     {
         var from = _table!.Range.To;
-        // The log publishes its end just before the bytes, so only a gap in a segment that was sealed before the read is final.
+        // The log publishes its end just before the bytes, so only a gap in a segment that was sealed before the read
+        // is final.
         var end = _log.LogEndOffset;
         var sealedUntil = _log.Segments.Active.BaseOffset;
         using var slice = _log.Read(from, end, ChunkBytes, atLeastOneBatch: true, out var info);
-        if (info.Error == ErrorCode.CorruptMessage) throw new InvalidDataException($"The log is damaged at offset {from}.");
+        if (info.Error == ErrorCode.CorruptMessage)
+        {
+            throw new InvalidDataException($"The log is damaged at offset {from}.");
+        }
+
         if (slice is null)
         {
-            if (info.Error != ErrorCode.None || from >= sealedUntil) return -1;
+            if (info.Error != ErrorCode.None || from >= sealedUntil)
+            {
+                return -1;
+            }
+
             _table.SkipTo(Math.Min(end, sealedUntil));
             return 0;
         }
@@ -449,7 +553,11 @@ public sealed class KeyIndex
         chunk.Advance(bytesRead);
 
         // After a truncation, these may no longer be the bytes that the log has checked.
-        if (!IsLoaded) return -1;
+        if (!IsLoaded)
+        {
+            return -1;
+        }
+
         AddBatches(chunk.Span, info.Start.Position);
         return _table.Range.To > from ? chunk.Length : -1;
     }
@@ -459,7 +567,8 @@ public sealed class KeyIndex
         try
         {
             var batchStart = 0;
-            while (RecordBatchHeader.TryRead(batches[batchStart..], out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length - batchStart)
+            while (RecordBatchHeader.TryRead(batches[batchStart..], out var header) == ErrorCode.None
+                && header.SizeInBytes <= batches.Length - batchStart)
             {
                 if (header.NextOffset > _table!.Range.To)
                 {
@@ -467,7 +576,10 @@ public sealed class KeyIndex
                     _table.Add(header, batches.Slice(batchStart, header.SizeInBytes), batchPosition);
                 }
                 batchStart += header.SizeInBytes;
-                if (_table.Count >= MaxTableEntries) return;
+                if (_table.Count >= MaxTableEntries)
+                {
+                    return;
+                }
             }
         }
         catch

@@ -4,8 +4,8 @@ namespace Milena.Storage;
 internal static class KeyMerge
 {
     /// <summary>
-    /// The runs to merge now: the oldest one that has at most half as many entries as those after it, and all of those. So the number of runs, and
-    /// how often an entry is written, grow with the logarithm of the entries.
+    /// The runs to merge now: the oldest one that has at most half as many entries as those after it, and all of those.
+    /// So the number of runs, and how often an entry is written, grow with the logarithm of the entries.
     /// </summary>
     /// <param name="highWatermark">Later runs are left out, so that a truncation never costs a large run.</param>
     public static KeyRun[] ChooseRunsToMerge(KeyRun[] runs, long highWatermark)
@@ -17,19 +17,28 @@ internal static class KeyMerge
         {
             // Empty runs count, so that they are merged too.
             var weight = runs[i].Count + 1;
-            if (2 * weight <= weightOfLaterRuns) first = i;
+            if (2 * weight <= weightOfLaterRuns)
+            {
+                first = i;
+            }
+
             weightOfLaterRuns += weight;
         }
         return runs[first..end];
     }
 
-    /// <summary>The entries of the runs in one order, without those whose records are deleted or compacted away.</summary>
+    /// <summary>
+    /// The entries of the runs in one order, without those whose records are deleted or compacted away.
+    /// </summary>
     /// <param name="cleanedOffset">Below it, the log has only the last committed record of each key.</param>
     public static IEnumerable<KeyEntry> Merge(KeyRun[] runs, long startOffset, long cleanedOffset)
     {
         // The oldest run is the largest, so its entries pass the fewest comparisons.
         var merged = runs[^1].Scan();
-        for (var i = runs.Length - 2; i >= 0; i--) merged = Merge(runs[i].Scan(), merged);
+        for (var i = runs.Length - 2; i >= 0; i--)
+        {
+            merged = Merge(runs[i].Scan(), merged);
+        }
 
         // Each entry is returned one step late, because only the next one shows whether compaction has removed it.
         KeyEntry? pendingEntry = null;
@@ -37,7 +46,10 @@ internal static class KeyMerge
         {
             var isCleaned = entry.Offset < cleanedOffset;
             var isObsoleteAppendId = isCleaned && entry.Hash.IsAppendId;
-            if (entry.Offset < startOffset || isObsoleteAppendId) continue;
+            if (entry.Offset < startOffset || isObsoleteAppendId)
+            {
+                continue;
+            }
 
             if (pendingEntry is { } previous)
             {
@@ -50,10 +62,16 @@ internal static class KeyMerge
 
             pendingEntry = entry;
         }
-        if (pendingEntry is { } last) yield return last;
+        if (pendingEntry is { } last)
+        {
+            yield return last;
+        }
     }
 
-    /// <summary>Sorts the entries of a table, and marks those of committed transactions, so that a lookup need not read their records.</summary>
+    /// <summary>
+    /// Sorts the entries of a table, and marks those of committed transactions, so that a lookup need not read their
+    /// records.
+    /// </summary>
     /// <param name="entries">By ascending offset.</param>
     public static void Sort(KeyEntry[] entries, Log log)
     {

@@ -5,7 +5,9 @@ using Milena.Platform;
 
 namespace Milena.Storage;
 
-/// <summary>One immutable file of a key index: the entries of a range of offsets, sorted by hash and offset. Thread-safe.</summary>
+/// <summary>
+/// One immutable file of a key index: the entries of a range of offsets, sorted by hash and offset. Thread-safe.
+/// </summary>
 /// <remarks>
 /// The file's layout, little-endian:
 /// <code>
@@ -14,7 +16,10 @@ namespace Milena.Storage;
 /// footer                    see Footer
 /// checksum   4 bytes        CRC-32C of the fences and the footer
 /// </code>
-/// <para>Reads throw <see cref="KeyRunDamagedException"/>, and <see cref="ObjectDisposedException"/> once the run is replaced.</para>
+/// <para>
+/// Reads throw <see cref="KeyRunDamagedException"/>, and <see cref="ObjectDisposedException"/> once the run is
+/// replaced.
+/// </para>
 /// </remarks>
 internal sealed class KeyRun : IDisposable
 {
@@ -64,16 +69,29 @@ internal sealed class KeyRun : IDisposable
         var length = disk.FileLength(path);
         var footerBytes = Unsafe.SizeOf<Footer>() + sizeof(uint);
         var tail = new byte[Math.Min(length, (MaxFences * sizeof(ulong)) + footerBytes)];
-        if (tail.Length < footerBytes || file.Read(length - tail.Length, tail) < tail.Length) return null;
+        if (tail.Length < footerBytes || file.Read(length - tail.Length, tail) < tail.Length)
+        {
+            return null;
+        }
+
         var footer = MemoryMarshal.Read<Footer>(tail.AsSpan(^footerBytes));
-        if (footer.Format != Format || footer.TopicId != topicId) return null;
+        if (footer.Format != Format || footer.TopicId != topicId)
+        {
+            return null;
+        }
 
         var fencesStart = tail.Length - footerBytes - ((long)footer.Fences * sizeof(ulong));
-        if (footer.Fences < 0 || fencesStart < 0) return null;
+        if (footer.Fences < 0 || fencesStart < 0)
+        {
+            return null;
+        }
 
         var trailer = tail.AsSpan((int)fencesStart);
         var storedChecksum = MemoryMarshal.Read<uint>(trailer[^sizeof(uint)..]);
-        if (Crc32C.Compute(trailer[..^sizeof(uint)]) != storedChecksum) return null;
+        if (Crc32C.Compute(trailer[..^sizeof(uint)]) != storedChecksum)
+        {
+            return null;
+        }
 
         var fences = MemoryMarshal.Cast<byte, ulong>(trailer[..^footerBytes]);
         return new KeyRun(new LazyFile(disk, path), footer, [.. fences]);
@@ -89,7 +107,11 @@ internal sealed class KeyRun : IDisposable
 
     public KeyEntry? FindLast(KeyHash hash, long below)
     {
-        if (Count == 0 || below <= Range.From) return null;
+        if (Count == 0 || below <= Range.From)
+        {
+            return null;
+        }
+
         var target = new KeyEntry(hash, below);
         Span<byte> buffer = stackalloc byte[PageBytes];
         var page = FindAndLoadPage(target, buffer);
@@ -103,10 +125,16 @@ internal sealed class KeyRun : IDisposable
         return entries[index];
     }
 
-    /// <summary>Adds the entries of a hash from an offset on to a list, ascending, until the list has the given length.</summary>
+    /// <summary>
+    /// Adds the entries of a hash from an offset on to a list, ascending, until the list has the given length.
+    /// </summary>
     public void Collect(KeyHash hash, long fromOffset, int maxCount, List<KeyEntry> found)
     {
-        if (Count == 0 || fromOffset >= Range.To || found.Count >= maxCount) return;
+        if (Count == 0 || fromOffset >= Range.To || found.Count >= maxCount)
+        {
+            return;
+        }
+
         var target = new KeyEntry(hash, fromOffset);
         Span<byte> buffer = stackalloc byte[PageBytes];
         var page = FindAndLoadPage(target, buffer);
@@ -115,12 +143,20 @@ internal sealed class KeyRun : IDisposable
             var entries = GetPageEntries(page, buffer);
             foreach (ref readonly var entry in entries[CountEntriesBefore(entries, target)..])
             {
-                if (entry.Hash != hash || found.Count >= maxCount) return;
+                if (entry.Hash != hash || found.Count >= maxCount)
+                {
+                    return;
+                }
+
                 found.Add(entry);
             }
 
             page++;
-            if (page == PageCount) return;
+            if (page == PageCount)
+            {
+                return;
+            }
+
             ReadAndVerifyPages(page, buffer);
         }
     }
@@ -145,7 +181,10 @@ internal sealed class KeyRun : IDisposable
 
     public void Dispose()
     {
-        lock (_lock) _file.Dispose();
+        lock (_lock)
+        {
+            _file.Dispose();
+        }
     }
 
     private static int CountEntriesBefore(ReadOnlySpan<KeyEntry> entries, in KeyEntry target)
@@ -155,8 +194,14 @@ internal sealed class KeyRun : IDisposable
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            if (entries[middle].IsBefore(target)) low = middle + 1;
-            else high = middle;
+            if (entries[middle].IsBefore(target))
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
         return low;
     }
@@ -170,13 +215,21 @@ internal sealed class KeyRun : IDisposable
         {
             var middle = (low + high) >>> 1;
             var isCounted = includesEqual ? _fences[middle] <= value : _fences[middle] < value;
-            if (isCounted) low = middle + 1;
-            else high = middle;
+            if (isCounted)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
         return low;
     }
 
-    /// <summary>Finds the last page that has an entry before the target, or else the first page, and leaves it in the buffer.</summary>
+    /// <summary>
+    /// Finds the last page that has an entry before the target, or else the first page, and leaves it in the buffer.
+    /// </summary>
     private long FindAndLoadPage(in KeyEntry target, Span<byte> buffer)
     {
         var targetHash = target.Hash.High;
@@ -206,11 +259,19 @@ internal sealed class KeyRun : IDisposable
                 continue;
             }
             bestPage = loadedPage;
-            if (!entries[^1].IsBefore(target)) break;
+            if (!entries[^1].IsBefore(target))
+            {
+                break;
+            }
+
             lowPage = loadedPage + 1;
             lowHash = entries[^1].Hash.High;
         }
-        if (loadedPage != bestPage) ReadAndVerifyPages(bestPage, buffer);
+        if (loadedPage != bestPage)
+        {
+            ReadAndVerifyPages(bestPage, buffer);
+        }
+
         return bestPage;
     }
 
@@ -223,7 +284,10 @@ internal sealed class KeyRun : IDisposable
         {
             lock (_lock)
             {
-                if (_file.Read(firstPage * PageBytes, pages) < pages.Length) throw new KeyRunDamagedException(this, "it ends early");
+                if (_file.Read(firstPage * PageBytes, pages) < pages.Length)
+                {
+                    throw new KeyRunDamagedException(this, "it ends early");
+                }
             }
         }
         catch (IOException error) when (error.IsShortage())

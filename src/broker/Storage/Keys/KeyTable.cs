@@ -16,7 +16,10 @@ internal sealed class KeyTable(long from, long createdMs)
     private readonly List<int> _previousIndexes = [];
     private readonly Dictionary<KeyHash, int> _lastIndexByHash = [];
 
-    /// <summary>What <see cref="FindLast"/> has found last, so that a walk back over many entries does not start over at each step.</summary>
+    /// <summary>
+    /// What <see cref="FindLast"/> has found last, so that a walk back over many entries does not start over at each
+    /// step.
+    /// </summary>
     private int _lastFoundIndex = None;
 
     public KeyRange Range { get; private set; } = new(from, from, None, 0);
@@ -35,13 +38,18 @@ internal sealed class KeyTable(long from, long createdMs)
         var headers = record.Headers;
         while (headers.TryRead(out var name, out _, out var value))
         {
-            if (name.SequenceEqual(AppendIdHeader)) appendId = value;
+            if (name.SequenceEqual(AppendIdHeader))
+            {
+                appendId = value;
+            }
         }
         return appendId;
     }
 
     /// <summary>Adds the records of the batch that follows the table's range.</summary>
-    /// <exception cref="InvalidDataException">The records cannot be read. The table must not be used any more.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The records cannot be read. The table must not be used any more.
+    /// </exception>
     public void Add(in RecordBatchHeader header, ReadOnlySpan<byte> batch, int position)
     {
         using var unpacked = KeyBatches.Unpack(header, batch);
@@ -55,7 +63,11 @@ internal sealed class KeyTable(long from, long createdMs)
         while (reader.TryRead(out var record))
         {
             var offset = header.BaseOffset + record.OffsetDelta;
-            if (!record.HasKey || offset < Range.To) continue;
+            if (!record.HasKey || offset < Range.To)
+            {
+                continue;
+            }
+
             var hash = KeyHash.Of(record.Key);
             Add(new KeyEntry(hash, offset, record.OffsetDelta, position, batch.Length, header.IsTransactional));
 
@@ -66,7 +78,11 @@ internal sealed class KeyTable(long from, long createdMs)
                 Add(new KeyEntry(hash.WithAppendId(appendId), offset));
             }
         }
-        if (reader.Failed) throw new InvalidDataException($"The batch at offset {header.BaseOffset} holds a malformed record.");
+        if (reader.Failed)
+        {
+            throw new InvalidDataException($"The batch at offset {header.BaseOffset} holds a malformed record.");
+        }
+
         Range = new KeyRange(from, header.NextOffset, header.LeaderEpoch, header.Crc);
         LogBytes += batch.Length;
     }
@@ -76,9 +92,15 @@ internal sealed class KeyTable(long from, long createdMs)
 
     public KeyEntry? FindLast(KeyHash hash, long below)
     {
-        var canResume = _lastFoundIndex != None && _entries[_lastFoundIndex].Hash == hash && _entries[_lastFoundIndex].Offset >= below;
+        var canResume = _lastFoundIndex != None
+            && _entries[_lastFoundIndex].Hash == hash
+            && _entries[_lastFoundIndex].Offset >= below;
         var index = canResume ? _lastFoundIndex : _lastIndexByHash.GetValueOrDefault(hash, None);
-        while (index != None && _entries[index].Offset >= below) index = _previousIndexes[index];
+        while (index != None && _entries[index].Offset >= below)
+        {
+            index = _previousIndexes[index];
+        }
+
         _lastFoundIndex = index;
         return index == None ? null : _entries[index];
     }
@@ -102,7 +124,11 @@ internal sealed class KeyTable(long from, long createdMs)
         var index = _lastIndexByHash.GetValueOrDefault(hash, None);
         while (index != None && _entries[index].Offset >= fromOffset)
         {
-            if (!onlyTransactional || _entries[index].MayBeAborted) return true;
+            if (!onlyTransactional || _entries[index].MayBeAborted)
+            {
+                return true;
+            }
+
             index = _previousIndexes[index];
         }
         return false;
@@ -113,7 +139,8 @@ internal sealed class KeyTable(long from, long createdMs)
 
     private void Add(in KeyEntry entry)
     {
-        ref var lastIndex = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastIndexByHash, entry.Hash, out var exists);
+        ref var lastIndex =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(_lastIndexByHash, entry.Hash, out var exists);
         _previousIndexes.Add(exists ? lastIndex : None);
         lastIndex = _entries.Count;
         _entries.Add(entry);

@@ -4,7 +4,9 @@ using Milena.Metadata.Image;
 
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>A group whose partitions the coordinator assigns (KIP-848): the members' subscriptions and their target assignments.</summary>
+/// <summary>
+/// A group whose partitions the coordinator assigns (KIP-848): the members' subscriptions and their target assignments.
+/// </summary>
 internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(id)
     where TMember : AssignedMember
 {
@@ -55,7 +57,8 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
 
     /// <summary>Compares the subscribed topics with their hash at the current group epoch.</summary>
     /// <returns>
-    /// Whether the group needs a new epoch. False at once if the cluster's topics are those of the last call, unless subscriptions have changed.
+    /// Whether the group needs a new epoch. False at once if the cluster's topics are those of the last call, unless
+    /// subscriptions have changed.
     /// </returns>
     public bool HaveTopicsChanged(MetadataImage cluster, bool subscriptionsChanged, out long hash)
     {
@@ -70,10 +73,14 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
         return hash != TopicsHash;
     }
 
-    /// <summary>The topics that a member subscribes to. A subclass may add topics that the member does not name.</summary>
+    /// <summary>
+    /// The topics that a member subscribes to. A subclass may add topics that the member does not name.
+    /// </summary>
     protected virtual IEnumerable<string> TopicsOf(TMember member) => member.Topics;
 
-    /// <summary>Counts the subscribers of each topic again. Needed when subscriptions change without a change of the members.</summary>
+    /// <summary>
+    /// Counts the subscribers of each topic again. Needed when subscriptions change without a change of the members.
+    /// </summary>
     protected void RecountSubscribers()
     {
         _subscribers.Clear();

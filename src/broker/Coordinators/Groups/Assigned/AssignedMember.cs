@@ -1,9 +1,12 @@
 namespace Milena.Coordinators.Groups.Assigned;
 
 /// <summary>
-/// A member of a group whose partitions the coordinator assigns. A change makes a new instance, so that it can be compared with the former.
+/// A member of a group whose partitions the coordinator assigns. A change makes a new instance, so that it can be
+/// compared with the former.
 /// </summary>
-/// <param name="Epoch">The epoch of the assignment that the member has reached. It grows until it equals the group's.</param>
+/// <param name="Epoch">
+/// The epoch of the assignment that the member has reached. It grows until it equals the group's.
+/// </param>
 /// <param name="PreviousEpoch">The member's previous epoch, used to recognize a repeated request.</param>
 /// <param name="Topics">The names that the member subscribes to, in ascending order, each once.</param>
 /// <param name="Share">The partitions that the member may use now.</param>

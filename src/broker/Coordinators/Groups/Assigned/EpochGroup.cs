@@ -9,7 +9,9 @@ internal interface IEpochMember
 {
     string Id { get; }
 
-    /// <summary>The epoch of the assignment that the member has reached. It grows until it equals the group's.</summary>
+    /// <summary>
+    /// The epoch of the assignment that the member has reached. It grows until it equals the group's.
+    /// </summary>
     int Epoch { get; }
 
     /// <summary>The member's previous epoch, used to recognize a repeated request.</summary>
@@ -18,8 +20,9 @@ internal interface IEpochMember
 
 /// <summary>The members and epochs of a group whose partitions or tasks the coordinator assigns.</summary>
 /// <remarks>
-/// The group epoch grows with each change of members, subscriptions or subscribed topics. A target assignment is computed for an epoch, and each
-/// member reaches it through its own heartbeats. The class uses no clock and writes no records: the caller must record what it changes.
+/// The group epoch grows with each change of members, subscriptions or subscribed topics. A target assignment is
+/// computed for an epoch, and each member reaches it through its own heartbeats. The class uses no clock and writes no
+/// records: the caller must record what it changes.
 /// </remarks>
 internal abstract class EpochGroup<TMember>(string id) : Group(id)
     where TMember : class, IEpochMember
@@ -41,19 +44,24 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     /// <summary>When the target assignment was made, UTC milliseconds since 1970; 0 where it is not known.</summary>
     public long AssignedAtMs { get; set; }
 
-    /// <summary>A hash of the topics that members subscribe to, as of the group's epoch; 0 where there are none.</summary>
+    /// <summary>
+    /// A hash of the topics that members subscribe to, as of the group's epoch; 0 where there are none.
+    /// </summary>
     public long TopicsHash { get; set; }
 
     public UnconfirmedAssignments Unconfirmed { get; } = new();
 
-    /// <remarks>The log does not record this time, so it counts from the moment the coordinator loaded the group.</remarks>
+    /// <remarks>
+    /// The log does not record this time, so it counts from the moment the coordinator loaded the group.
+    /// </remarks>
     public override long? EmptySinceMs => Members.Count == 0 ? _emptySinceMs : null;
 
     public override bool KnowsSubscriptions => true;
 
     public override bool AllowsOffsetDeletion => true;
 
-    public bool TryGetMember(string memberId, [NotNullWhen(true)] out TMember? member) => _members.TryGetValue(memberId, out member);
+    public bool TryGetMember(string memberId, [NotNullWhen(true)] out TMember? member) =>
+        _members.TryGetValue(memberId, out member);
 
     /// <summary>Notes that the last member has left, or that the group was loaded without members.</summary>
     public void MarkEmpty(long nowMs) => _emptySinceMs = nowMs;
@@ -69,7 +77,8 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     }
 
     /// <summary>
-    /// Whether a member may take its next step. One that may have missed a response gets the same step again, so it is never two steps behind.
+    /// Whether a member may take its next step. One that may have missed a response gets the same step again, so it is
+    /// never two steps behind.
     /// </summary>
     /// <param name="epoch">The member epoch of the heartbeat; 0 if the member joins.</param>
     /// <param name="reportsOwned">Whether the heartbeat says what the member owns.</param>
@@ -90,7 +99,9 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     }
 
     /// <summary>Checks the member epoch of a heartbeat. A fenced member has lost its assignment.</summary>
-    /// <param name="claimsMore">Whether the heartbeat reports something as owned that the member neither has nor is revoking.</param>
+    /// <param name="claimsMore">
+    /// Whether the heartbeat reports something as owned that the member neither has nor is revoking.
+    /// </param>
     public GroupError? CheckEpoch(TMember member, int epoch, bool claimsMore)
     {
         if (epoch == member.Epoch)
@@ -111,8 +122,8 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     }
 
     /// <summary>
-    /// A hash that is equal on all nodes and independent of the order of the names. It covers only what an assignor sees: the topics and their
-    /// partition counts.
+    /// A hash that is equal on all nodes and independent of the order of the names. It covers only what an assignor
+    /// sees: the topics and their partition counts.
     /// </summary>
     protected static long ComputeTopicsHash(IEnumerable<string> topics, MetadataImage cluster)
     {
@@ -123,7 +134,8 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
             if (cluster.FindTopic(name) is { } topic)
             {
                 topic.Id.TryWriteBytes(id);
-                var hash = BitConverter.ToUInt64(id) ^ (BitConverter.ToUInt64(id[8..]) * 31) ^ (uint)topic.Partitions.Length;
+                var hash = BitConverter.ToUInt64(id) ^ (BitConverter.ToUInt64(id[8..]) * 31)
+                    ^ (uint)topic.Partitions.Length;
                 hash = (hash ^ (hash >> 33)) * HashMultiplier;
                 sum += hash ^ (hash >> 29);
             }
@@ -137,7 +149,9 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     {
         var lines = Members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(describe)
             .Append($"assignment={AssignmentEpoch} at {AssignedAtMs}, topics={TopicsHash}, {details}");
-        return new(Id, State, Epoch, ProtocolType, ProtocolName: null, LeaderId: null, StateTimestampMs: null, string.Join('\n', lines));
+        return new(
+            Id, State, Epoch, ProtocolType, ProtocolName: null, LeaderId: null, StateTimestampMs: null,
+            string.Join('\n', lines));
     }
 
     /// <summary><see cref="Group.CheckFetch"/> for groups whose members commit offsets.</summary>

@@ -2,7 +2,10 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>Replays the records of one kind of group. After compaction they may come in any order, and the first one creates the group.</summary>
+/// <summary>
+/// Replays the records of one kind of group. After compaction they may come in any order, and the first one creates the
+/// group.
+/// </summary>
 internal abstract class GroupReplay<TGroup>(GroupTable groups, Func<string, TGroup> create)
     where TGroup : Group
 {
@@ -14,7 +17,9 @@ internal abstract class GroupReplay<TGroup>(GroupTable groups, Func<string, TGro
     public bool Apply(short keyType, ReadOnlyMemory<byte> key, byte[]? value) => _handlers[keyType](key, value);
 
     /// <summary>Registers how the records of one type change a group.</summary>
-    /// <param name="apply">Gets a null value for a tombstone. It is not called for a tombstone of a group that is gone.</param>
+    /// <param name="apply">
+    /// Gets a null value for a tombstone. It is not called for a tombstone of a group that is gone.
+    /// </param>
     protected void On<TKey, TValue>(Action<TGroup, TKey, TValue?> apply)
         where TKey : class, IMessage<TKey>, IGroupRecordKey, new()
         where TValue : class, IMessage<TValue> =>

@@ -2,7 +2,10 @@ using System.Collections;
 
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>One partition of a topic. It uses the topic id, because a topic that is deleted and created again is a different topic.</summary>
+/// <summary>
+/// One partition of a topic. It uses the topic id, because a topic that is deleted and created again is a different
+/// topic.
+/// </summary>
 internal readonly record struct PartitionId(Guid Topic, int Partition) : IComparable<PartitionId>
 {
     public int CompareTo(PartitionId other) => (Topic, Partition).CompareTo((other.Topic, other.Partition));
@@ -48,8 +51,10 @@ internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<Part
         return sorted.Length == 0 ? Empty : new PartitionSet(sorted);
     }
 
-    public static PartitionSet Of<T>(IEnumerable<T> topics, Func<T, Guid> topicOf, Func<T, IEnumerable<int>> partitionsOf) =>
-        Of(topics.SelectMany(topic => partitionsOf(topic).Select(partition => new PartitionId(topicOf(topic), partition))));
+    public static PartitionSet Of<T>(
+        IEnumerable<T> topics, Func<T, Guid> topicOf, Func<T, IEnumerable<int>> partitionsOf) =>
+        Of(topics.SelectMany(
+            topic => partitionsOf(topic).Select(partition => new PartitionId(topicOf(topic), partition))));
 
     public bool Contains(PartitionId partition) => Array.BinarySearch(_sorted, partition) >= 0;
 
@@ -83,7 +88,8 @@ internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<Part
         return matches.Length == 0 ? Empty : new PartitionSet(matches);
     }
 
-    public bool Equals(PartitionSet? other) => other is not null && (ReferenceEquals(this, other) || _sorted.AsSpan().SequenceEqual(other._sorted));
+    public bool Equals(PartitionSet? other) =>
+        other is not null && (ReferenceEquals(this, other) || _sorted.AsSpan().SequenceEqual(other._sorted));
 
     public override bool Equals(object? obj) => Equals(obj as PartitionSet);
 
@@ -98,7 +104,8 @@ internal sealed class PartitionSet : IReadOnlyList<PartitionId>, IEquatable<Part
         return hash.ToHashCode();
     }
 
-    public override string ToString() => string.Join(' ', ByTopic.Select(topic => $"{topic.Topic}:{string.Join(',', topic.Partitions)}"));
+    public override string ToString() =>
+        string.Join(' ', ByTopic.Select(topic => $"{topic.Topic}:{string.Join(',', topic.Partitions)}"));
 
     public IEnumerator<PartitionId> GetEnumerator() => _sorted.AsEnumerable().GetEnumerator();
 

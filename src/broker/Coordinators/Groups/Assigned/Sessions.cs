@@ -2,7 +2,10 @@ using Milena.Coordinators.Runtime;
 
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>Deadlines for members, such as for their next heartbeat. They are not recorded, so they start again after a change of leader.</summary>
+/// <summary>
+/// Deadlines for members, such as for their next heartbeat. They are not recorded, so they start again after a change
+/// of leader.
+/// </summary>
 /// <param name="kind">The kind of the timers that this instance sets.</param>
 internal sealed class Sessions(string kind)
 {
@@ -10,7 +13,10 @@ internal sealed class Sessions(string kind)
 
     public bool Has(string groupId, string memberId) => _sessions.ContainsKey(new TimerName(kind, groupId, memberId));
 
-    /// <summary>Starts or extends a session. Sets a timer only if no timer fires by the deadline, so most calls only move the deadline.</summary>
+    /// <summary>
+    /// Starts or extends a session. Sets a timer only if no timer fires by the deadline, so most calls only move the
+    /// deadline.
+    /// </summary>
     public void Begin(string groupId, string memberId, TimeSpan timeout, in Step step)
     {
         var timer = new TimerName(kind, groupId, memberId);

@@ -1,9 +1,11 @@
 namespace Milena.Coordinators.Groups.Assigned;
 
-/// <summary>The members that were sent more partitions or tasks within their epoch, and have not reported what they own since.</summary>
+/// <summary>
+/// The members that were sent more partitions or tasks within their epoch, and have not reported what they own since.
+/// </summary>
 /// <remarks>
-/// The epoch of a member's next heartbeat does not show whether such a response arrived. Nothing here is recorded: a member reports what it owns to
-/// a new coordinator.
+/// The epoch of a member's next heartbeat does not show whether such a response arrived. Nothing here is recorded: a
+/// member reports what it owns to a new coordinator.
 /// </remarks>
 internal sealed class UnconfirmedAssignments
 {
@@ -19,7 +21,9 @@ internal sealed class UnconfirmedAssignments
     public bool Contains(string memberId) => _sentAt.ContainsKey(memberId);
 
     /// <summary>
-    /// Whether the member's next step must wait. A member that is asked to revoke what it never received sees no change, and reports nothing.
+    /// Whether the member's next step must wait. A member that is asked to revoke what it never received sees no
+    /// change, and reports nothing.
     /// </summary>
-    public bool IsAwaited(string memberId, DateTimeOffset now) => _sentAt.TryGetValue(memberId, out var sentAt) && now - sentAt < MaxWait;
+    public bool IsAwaited(string memberId, DateTimeOffset now) =>
+        _sentAt.TryGetValue(memberId, out var sentAt) && now - sentAt < MaxWait;
 }

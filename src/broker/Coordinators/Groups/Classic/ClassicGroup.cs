@@ -4,10 +4,14 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>One classic group: its members, state, generation and offsets. Holds the rules that need no clock and send no response.</summary>
+/// <summary>
+/// One classic group: its members, state, generation and offsets. Holds the rules that need no clock and send no
+/// response.
+/// </summary>
 /// <remarks>
-/// Members keep the order in which they came, so that elections are the same on every run. Invariants: the leader is a member, or null in a
-/// group without members; each static instance has one member; the counts of protocols and of waiting members follow from the members.
+/// Members keep the order in which they came, so that elections are the same on every run. Invariants: the leader is a
+/// member, or null in a group without members; each static instance has one member; the counts of protocols and of
+/// waiting members follow from the members.
 /// </remarks>
 internal sealed class ClassicGroup(string id) : Group(id)
 {
@@ -21,7 +25,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public GroupState PreviousState { get; private set; } = GroupState.Dead;
 
-    /// <summary>When the state began, UTC milliseconds since 1970; null for a group that only ever committed offsets.</summary>
+    /// <summary>
+    /// When the state began, UTC milliseconds since 1970; null for a group that only ever committed offsets.
+    /// </summary>
     public long? StateTimestampMs { get; set; }
 
     public int Generation { get; set; }
@@ -35,7 +41,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public int MembersAwaitingJoin { get; private set; }
 
-    /// <summary>Member ids that were issued with MEMBER_ID_REQUIRED and are not used yet, with the time at which each expires.</summary>
+    /// <summary>
+    /// Member ids that were issued with MEMBER_ID_REQUIRED and are not used yet, with the time at which each expires.
+    /// </summary>
     public Dictionary<string, DateTimeOffset> PendingJoins { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Members that have received the generation and have not sent SyncGroup yet.</summary>
@@ -47,7 +55,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>When the time for joining is up; null outside PreparingRebalance.</summary>
     public DateTimeOffset? JoinDeadline { get; set; }
 
-    /// <summary>The delay of an empty group's first rebalance, while it may still be extended; otherwise null.</summary>
+    /// <summary>
+    /// The delay of an empty group's first rebalance, while it may still be extended; otherwise null.
+    /// </summary>
     public InitialDelay? InitialDelay { get; set; }
 
     public DateTimeOffset? SyncDeadline { get; set; }
@@ -55,19 +65,26 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>The group was read from the log.</summary>
     public bool IsRestored { get; init; }
 
-    /// <summary>The former coordinator was still waiting for the group's first members. Their ids are not in the log.</summary>
+    /// <summary>
+    /// The former coordinator was still waiting for the group's first members. Their ids are not in the log.
+    /// </summary>
     public bool WasForming => IsRestored && Generation == 0;
 
     public bool UsesConsumerProtocol => ProtocolType == "consumer";
 
     /// <summary>
-    /// Offset retention counts from when the last member left. If the group has members, or never had any, it counts from the commit.
+    /// Offset retention counts from when the last member left. If the group has members, or never had any, it counts
+    /// from the commit.
     /// </summary>
-    public override long? EmptySinceMs => ProtocolType is not null && State == GroupState.Empty ? StateTimestampMs : null;
+    public override long? EmptySinceMs =>
+        ProtocolType is not null && State == GroupState.Empty ? StateTimestampMs : null;
 
     public override bool IsAwaited => PendingJoins.Count > 0;
 
-    /// <summary>A group with members keeps its offsets, except for topics that no member of a stable consumer group subscribes to any more.</summary>
+    /// <summary>
+    /// A group with members keeps its offsets, except for topics that no member of a stable consumer group subscribes
+    /// to any more.
+    /// </summary>
     public override bool KnowsSubscriptions => State switch
     {
         GroupState.Empty => true,
@@ -110,7 +127,8 @@ internal sealed class ClassicGroup(string id) : Group(id)
         StateTimestampMs = stateTimestampMs;
     }
 
-    public bool TryGetMember(string memberId, [NotNullWhen(true)] out ClassicMember? member) => _members.TryGetValue(memberId, out member);
+    public bool TryGetMember(string memberId, [NotNullWhen(true)] out ClassicMember? member) =>
+        _members.TryGetValue(memberId, out member);
 
     public bool HasMember(string memberId) => _members.ContainsKey(memberId);
 
@@ -122,7 +140,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public bool IsLeader(ClassicMember member) => LeaderId == member.Id;
 
-    /// <summary>Checks that the sender of a request is a current member, and that its instance id belongs to its member id.</summary>
+    /// <summary>
+    /// Checks that the sender of a request is a current member, and that its instance id belongs to its member id.
+    /// </summary>
     public ErrorCode Validate(string memberId, string? instanceId)
     {
         if (instanceId is not null)
@@ -185,7 +205,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
     }
 
-    /// <summary>Replaces a static member that has rejoined under a new id. It keeps its position and its assignment.</summary>
+    /// <summary>
+    /// Replaces a static member that has rejoined under a new id. It keeps its position and its assignment.
+    /// </summary>
     public ClassicMember Replace(ClassicMember old, string newMemberId)
     {
         var member = new ClassicMember(newMemberId, old.InstanceId, old.ClientId, old.ClientHost)
@@ -234,7 +256,10 @@ internal sealed class ClassicGroup(string id) : Group(id)
         member.AwaitingJoin = waiting;
     }
 
-    /// <summary>Whether a member with these protocols could be in the group: an assignor that all members know must be among them.</summary>
+    /// <summary>
+    /// Whether a member with these protocols could be in the group: an assignor that all members know must be among
+    /// them.
+    /// </summary>
     public bool Supports(string protocolType, IReadOnlyList<GroupProtocol> protocols)
     {
         if (State == GroupState.Empty)
@@ -242,10 +267,14 @@ internal sealed class ClassicGroup(string id) : Group(id)
             return protocolType.Length > 0 && protocols.Count > 0;
         }
 
-        return ProtocolType == protocolType && protocols.Any(protocol => _protocolCounts.GetValueOrDefault(protocol.Name) == _members.Count);
+        return ProtocolType == protocolType
+            && protocols.Any(protocol => _protocolCounts.GetValueOrDefault(protocol.Name) == _members.Count);
     }
 
-    /// <summary>Each member votes for the first of its protocols that all members know; most votes win, and the earlier voter breaks a tie.</summary>
+    /// <summary>
+    /// Each member votes for the first of its protocols that all members know; most votes win, and the earlier voter
+    /// breaks a tie.
+    /// </summary>
     /// <returns>Null if the members have no common protocol, which <see cref="Supports"/> prevents.</returns>
     public string? SelectProtocol()
     {
@@ -265,7 +294,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
         return votes.Count == 0 ? null : votes.MaxBy(vote => vote.Value).Key;
     }
 
-    /// <summary>Replaces a leader that did not rejoin with a member that did, because the leader must be present to assign.</summary>
+    /// <summary>
+    /// Replaces a leader that did not rejoin with a member that did, because the leader must be present to assign.
+    /// </summary>
     /// <returns>False if no member joined.</returns>
     public bool ElectLeaderAmongJoined()
     {
@@ -297,8 +328,8 @@ internal sealed class ClassicGroup(string id) : Group(id)
     {
         var generation = request.GenerationIdOrMemberEpoch;
 
-        // A commit without a generation comes from an administrator, or from a consumer that assigns its partitions itself. It is allowed only while
-        // the group is empty.
+        // A commit without a generation comes from an administrator, or from a consumer that assigns its partitions
+        // itself. It is allowed only while the group is empty.
         if (generation < 0 && State == GroupState.Empty)
         {
             return ErrorCode.None;
@@ -323,7 +354,10 @@ internal sealed class ClassicGroup(string id) : Group(id)
         return State == GroupState.CompletingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    /// <summary>Members may continue their transaction while the group rebalances: a new assignment waits for open transactions (KIP-447).</summary>
+    /// <summary>
+    /// Members may continue their transaction while the group rebalances: a new assignment waits for open transactions
+    /// (KIP-447).
+    /// </summary>
     public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request)
     {
         var error = Validate(request.MemberId, request.GroupInstanceId);
@@ -373,7 +407,8 @@ internal sealed class ClassicGroup(string id) : Group(id)
 }
 
 /// <summary>
-/// The delay before an empty group's first rebalance (KIP-134). It is extended while new members join, up to the rebalance timeout.
+/// The delay before an empty group's first rebalance (KIP-134). It is extended while new members join, up to the
+/// rebalance timeout.
 /// </summary>
 /// <param name="Current">The length of the current waiting period.</param>
 /// <param name="Remaining">The time by which the delay may still be extended.</param>

@@ -78,7 +78,8 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
 
             if (group.Members.Count > settings.MaxSize)
             {
-                // The size limit was lowered while no coordinator ran. A rebalance lets the members commit before some of them are removed.
+                // The size limit was lowered while no coordinator ran. A rebalance lets the members commit before some
+                // of them are removed.
                 _rebalancer.PrepareRebalance(group, step);
             }
         }

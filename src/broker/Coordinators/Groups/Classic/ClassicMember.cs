@@ -3,7 +3,8 @@ namespace Milena.Coordinators.Groups.Classic;
 /// <summary>One assignor that a member offers, with the metadata that the member passes to the leader.</summary>
 internal readonly record struct GroupProtocol(string Name, ReadOnlyMemory<byte> Metadata)
 {
-    public bool Matches(in GroupProtocol other) => Name == other.Name && Metadata.Span.SequenceEqual(other.Metadata.Span);
+    public bool Matches(in GroupProtocol other) =>
+        Name == other.Name && Metadata.Span.SequenceEqual(other.Metadata.Span);
 }
 
 /// <summary>A member of a classic group. Its byte arrays are its own, never a request's buffer.</summary>
@@ -27,7 +28,9 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
 
     public ReadOnlyMemory<byte> Assignment { get; set; }
 
-    /// <summary>True until the member's first JoinGroup gets its response. It cannot send heartbeats before that.</summary>
+    /// <summary>
+    /// True until the member's first JoinGroup gets its response. It cannot send heartbeats before that.
+    /// </summary>
     public bool IsNew { get; set; }
 
     /// <summary>Set it through <see cref="ClassicGroup.SetAwaitingJoin"/>, which counts the waiting members.</summary>
@@ -38,12 +41,15 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
     /// <summary>When the member is removed, unless it sends a request before that.</summary>
     public DateTimeOffset Deadline { get; set; }
 
-    /// <summary>When the member's session timer fires. This may be before the deadline, because heartbeats move only the deadline.</summary>
+    /// <summary>
+    /// When the member's session timer fires. This may be before the deadline, because heartbeats move only the
+    /// deadline.
+    /// </summary>
     public DateTimeOffset? TimerDue { get; set; }
 
     /// <summary>
-    /// A member that waits for a response cannot send heartbeats, so its session does not expire. A new member still expires, because its client may
-    /// be gone.
+    /// A member that waits for a response cannot send heartbeats, so its session does not expire. A new member still
+    /// expires, because its client may be gone.
     /// </summary>
     public bool IsAwaitingResponse => !IsNew && (AwaitingJoin is not null || AwaitingSync is not null);
 

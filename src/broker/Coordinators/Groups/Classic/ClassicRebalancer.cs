@@ -2,21 +2,33 @@ using Milena.Model;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>Takes a group from one generation to the next: waits for the members to rejoin, limits that wait, and removes absent members.</summary>
+/// <summary>
+/// Takes a group from one generation to the next: waits for the members to rejoin, limits that wait, and removes absent
+/// members.
+/// </summary>
 internal sealed class ClassicRebalancer(GroupSettings settings)
 {
-    /// <summary>How long a new member stays while its JoinGroup is parked. It cannot send heartbeats, and its client may be gone.</summary>
+    /// <summary>
+    /// How long a new member stays while its JoinGroup is parked. It cannot send heartbeats, and its client may be
+    /// gone.
+    /// </summary>
     private static readonly TimeSpan NewMemberJoinTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>The shortest wait before a rebalance that no member joined is checked again. A client may set a rebalance timeout of zero.</summary>
+    /// <summary>
+    /// The shortest wait before a rebalance that no member joined is checked again. A client may set a rebalance
+    /// timeout of zero.
+    /// </summary>
     private static readonly TimeSpan MinPostponement = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The assignor of <c>Milena.Streams</c>. Its groups skip the initial delay, because their members keep running their tasks while others join.
+    /// The assignor of <c>Milena.Streams</c>. Its groups skip the initial delay, because their members keep running
+    /// their tasks while others join.
     /// </summary>
     private const string StreamsAssignor = "milena-streams";
 
-    /// <summary>Starts a rebalance if none is running. Otherwise ends the join phase if all members have joined.</summary>
+    /// <summary>
+    /// Starts a rebalance if none is running. Otherwise ends the join phase if all members have joined.
+    /// </summary>
     public void PrepareOrComplete(ClassicGroup group, in Step step)
     {
         if (group.CanRebalance)
@@ -36,14 +48,16 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         CancelSyncTimer(group, step);
         var isInitial = group.State == GroupState.Empty;
         group.TransitionTo(GroupState.PreparingRebalance, step.WallTimeMs);
-        if (isInitial && group.Members.All(member => member.Protocols.All(protocol => protocol.Name == StreamsAssignor)))
+        if (isInitial
+            && group.Members.All(member => member.Protocols.All(protocol => protocol.Name == StreamsAssignor)))
         {
             CompleteJoinPhase(group, step);
         }
         else if (isInitial)
         {
             var delay = settings.InitialRebalanceDelay;
-            group.InitialDelay = new InitialDelay(delay, ClampToZero(group.RebalanceTimeout - delay), MemberAdded: false);
+            group.InitialDelay = new InitialDelay(
+                delay, ClampToZero(group.RebalanceTimeout - delay), MemberAdded: false);
             SetJoinTimer(group, delay, step);
         }
         else if (group.HasAllMembersJoined)
@@ -56,10 +70,15 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         }
     }
 
-    /// <summary>An empty group's first rebalance ends by time only, so that members that start together are not rebalanced one by one.</summary>
+    /// <summary>
+    /// An empty group's first rebalance ends by time only, so that members that start together are not rebalanced one
+    /// by one.
+    /// </summary>
     public void CompleteIfAllJoined(ClassicGroup group, in Step step)
     {
-        if (group.State == GroupState.PreparingRebalance && group.PreviousState != GroupState.Empty && group.HasAllMembersJoined)
+        if (group.State == GroupState.PreparingRebalance
+            && group.PreviousState != GroupState.Empty
+            && group.HasAllMembersJoined)
         {
             CompleteJoinPhase(group, step);
         }
@@ -78,8 +97,11 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         }
         else if (group.InitialDelay is { MemberAdded: true } initial && initial.Remaining > TimeSpan.Zero)
         {
-            var next = initial.Remaining < settings.InitialRebalanceDelay ? initial.Remaining : settings.InitialRebalanceDelay;
-            group.InitialDelay = new InitialDelay(next, ClampToZero(initial.Remaining - initial.Current), MemberAdded: false);
+            var next = initial.Remaining < settings.InitialRebalanceDelay
+                ? initial.Remaining
+                : settings.InitialRebalanceDelay;
+            group.InitialDelay = new InitialDelay(
+                next, ClampToZero(initial.Remaining - initial.Current), MemberAdded: false);
             SetJoinTimer(group, next, step);
         }
         else
@@ -144,7 +166,8 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     }
 
     /// <summary>
-    /// Removes a member from the group. A waiting request gets UNKNOWN_MEMBER_ID, so that a client that is still alive joins again.
+    /// Removes a member from the group. A waiting request gets UNKNOWN_MEMBER_ID, so that a client that is still alive
+    /// joins again.
     /// </summary>
     public void RemoveMember(ClassicGroup group, ClassicMember member, in Step step)
     {
@@ -153,11 +176,14 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         step.Effects.CancelTimer(TimerKinds.SessionOf(group.Id, member.Id));
     }
 
-    /// <summary>Restarts the member's session after a request from it. Sets a timer only if no timer fires by the new deadline.</summary>
+    /// <summary>
+    /// Restarts the member's session after a request from it. Sets a timer only if no timer fires by the new deadline.
+    /// </summary>
     public static void RenewSession(ClassicGroup group, ClassicMember member, in Step step) =>
         RenewSession(group, member, TimeSpan.FromMilliseconds(member.SessionTimeoutMs), step);
 
-    public static void RenewNewMemberSession(ClassicGroup group, ClassicMember member, in Step step) => RenewSession(group, member, NewMemberJoinTimeout, step);
+    public static void RenewNewMemberSession(ClassicGroup group, ClassicMember member, in Step step) =>
+        RenewSession(group, member, NewMemberJoinTimeout, step);
 
     public static void AddPendingJoin(ClassicGroup group, string memberId, TimeSpan sessionTimeout, in Step step)
     {
@@ -235,8 +261,8 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     }
 
     /// <summary>
-    /// Ends the join phase if the group was waiting only for a member that has now expired. This also ends an initial delay, because that member will
-    /// not come.
+    /// Ends the join phase if the group was waiting only for a member that has now expired. This also ends an initial
+    /// delay, because that member will not come.
     /// </summary>
     private void CompleteJoinPhaseAfterExpiry(ClassicGroup group, in Step step)
     {
@@ -251,7 +277,8 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         step.Effects.CancelTimer(TimerKinds.JoinOf(group.Id));
         group.JoinDeadline = null;
         group.InitialDelay = null;
-        foreach (var absent in group.Members.Where(member => member.AwaitingJoin is null && member.InstanceId is null).ToArray())
+        foreach (var absent in group.Members.Where(member => member.AwaitingJoin is null && member.InstanceId is null)
+            .ToArray())
         {
             RemoveMember(group, absent, step);
         }

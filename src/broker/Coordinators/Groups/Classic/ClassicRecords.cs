@@ -3,7 +3,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>Classic groups as records of <c>__consumer_offsets</c>, in Kafka's schemas, so that its tools can read them.</summary>
+/// <summary>
+/// Classic groups as records of <c>__consumer_offsets</c>, in Kafka's schemas, so that its tools can read them.
+/// </summary>
 internal static class ClassicRecords
 {
     /// <summary>The key type of the record that holds a group's members and generation.</summary>
@@ -39,22 +41,27 @@ internal static class ClassicRecords
         return new CoordinatorRecord(new GroupMetadataKey { Group = group.Id }, value, ValueVersion);
     }
 
-    /// <summary>The record of a group that a client has begun to join. The group exists from then on, also after a restart.</summary>
+    /// <summary>
+    /// The record of a group that a client has begun to join. The group exists from then on, also after a restart.
+    /// </summary>
     public static CoordinatorRecord OfNewGroup(string groupId, long nowMs) => new(
         new GroupMetadataKey { Group = groupId },
         new GroupMetadataValue { Protocol = null, Leader = null, CurrentStateTimestamp = nowMs },
         ValueVersion);
 
-    public static CoordinatorRecord Tombstone(string groupId) => new(new GroupMetadataKey { Group = groupId }, Value: null);
+    public static CoordinatorRecord Tombstone(string groupId) =>
+        new(new GroupMetadataKey { Group = groupId }, Value: null);
 
     /// <summary>An upper bound of what the group's record takes in a batch.</summary>
     public static long GetMaxRecordBytes(ClassicGroup group)
     {
-        var bytes = RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType) + RecordSizes.OfText(group.ProtocolName)
+        var bytes = RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType)
+            + RecordSizes.OfText(group.ProtocolName)
             + RecordSizes.OfText(group.LeaderId);
         foreach (var member in group.Members)
         {
-            bytes += RecordSizes.Fixed + RecordSizes.OfText(member.Id) + RecordSizes.OfText(member.InstanceId) + RecordSizes.OfText(member.ClientId)
+            bytes += RecordSizes.Fixed + RecordSizes.OfText(member.Id) + RecordSizes.OfText(member.InstanceId)
+                + RecordSizes.OfText(member.ClientId)
                 + RecordSizes.OfText(member.ClientHost)
                 + member.MetadataFor(group.ProtocolName).Length + member.Assignment.Length;
         }

@@ -13,7 +13,10 @@ internal static class ClassicSnapshots
         group.ProtocolName,
         group.LeaderId,
         group.StateTimestampMs,
-        string.Join('\n', group.Members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(member => FormatMember(group, member))));
+        string.Join(
+            '\n',
+            group.Members.OrderBy(member => member.Id, StringComparer.Ordinal)
+                .Select(member => FormatMember(group, member))));
 
     private static string FormatMember(ClassicGroup group, ClassicMember member) => string.Create(
         CultureInfo.InvariantCulture,

@@ -8,7 +8,9 @@ namespace Milena.Coordinators.Groups.Classic;
 /// <remarks>The caller fills in the authorized operations.</remarks>
 internal sealed class DescribeHandler(GroupTable groups)
 {
-    /// <summary>From this version on, an unknown group is an error. Earlier versions describe it as Dead (KIP-1043).</summary>
+    /// <summary>
+    /// From this version on, an unknown group is an error. Earlier versions describe it as Dead (KIP-1043).
+    /// </summary>
     private const short FirstVersionWithGroupIdNotFound = 6;
 
     public void Handle(in CoordinatorRequest envelope, DescribeGroupsRequest request, in Step step)

@@ -6,7 +6,9 @@ namespace Milena.Coordinators.Groups.Classic;
 /// <summary>The responses to JoinGroup and SyncGroup, which may be given long after the request.</summary>
 internal static class GroupResponses
 {
-    /// <summary>From this version on a JoinGroup without a member id gets one, to be used in a second request (KIP-394).</summary>
+    /// <summary>
+    /// From this version on a JoinGroup without a member id gets one, to be used in a second request (KIP-394).
+    /// </summary>
     public const short JoinRequiresMemberId = 4;
 
     private const short FirstVersionWithNullProtocolName = 7;
@@ -14,7 +16,10 @@ internal static class GroupResponses
     /// <summary>From this version on the leader can be instructed not to assign (KIP-814).</summary>
     public const short JoinCanSkipAssignment = 9;
 
-    /// <summary>Responds to a JoinGroup with an error. The protocol name is null if the version allows that, and otherwise empty.</summary>
+    /// <summary>
+    /// Responds to a JoinGroup with an error. The protocol name is null if the version allows that, and otherwise
+    /// empty.
+    /// </summary>
     public static void FailJoin(this in Step step, ParkedRequest waiting, string memberId, ErrorCode error) =>
         step.Effects.Reply(waiting.ReplyTo, new JoinGroupResponse
         {
@@ -23,8 +28,11 @@ internal static class GroupResponses
             ProtocolName = GetAbsentProtocolName(waiting.ApiVersion),
         });
 
-    /// <summary>Responds to a JoinGroup with the new generation. Only the leader receives the list of members.</summary>
-    public static void ReplyToJoin(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, bool skipAssignment = false)
+    /// <summary>
+    /// Responds to a JoinGroup with the new generation. Only the leader receives the list of members.
+    /// </summary>
+    public static void ReplyToJoin(
+        this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, bool skipAssignment = false)
     {
         var response = CreateJoinResponse(waiting, group, member.Id, group.LeaderId ?? "");
         if (group.IsLeader(member))
@@ -37,10 +45,12 @@ internal static class GroupResponses
     }
 
     /// <summary>
-    /// Serves a static member that rejoined without a rebalance. A leader must not assign again: newer versions get SkipAssignment, and older
-    /// versions get the member's former id as the leader, so that the client acts as a follower.
+    /// Serves a static member that rejoined without a rebalance. A leader must not assign again: newer versions get
+    /// SkipAssignment, and older versions get the member's former id as the leader, so that the client acts as a
+    /// follower.
     /// </summary>
-    public static void ReplyToStaticRejoin(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, string? formerLeader)
+    public static void ReplyToStaticRejoin(
+        this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, string? formerLeader)
     {
         if (waiting.ApiVersion < JoinCanSkipAssignment)
         {
@@ -56,7 +66,8 @@ internal static class GroupResponses
 
     /// <summary>Fails a member's parked JoinGroup and SyncGroup, if it has any.</summary>
     /// <param name="reportedId">The member id in the JoinGroup response.</param>
-    public static void FailParkedRequests(this in Step step, ClassicGroup group, ClassicMember member, string reportedId, ErrorCode error)
+    public static void FailParkedRequests(
+        this in Step step, ClassicGroup group, ClassicMember member, string reportedId, ErrorCode error)
     {
         if (member.AwaitingJoin is { } joining)
         {
@@ -71,7 +82,8 @@ internal static class GroupResponses
         }
     }
 
-    public static void ReplyToSync(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member) =>
+    public static void ReplyToSync(
+        this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member) =>
         step.Effects.Reply(waiting.ReplyTo, new SyncGroupResponse
         {
             ProtocolType = group.ProtocolType,
@@ -79,16 +91,18 @@ internal static class GroupResponses
             Assignment = member.Assignment,
         });
 
-    private static JoinGroupResponse CreateJoinResponse(ParkedRequest waiting, ClassicGroup group, string memberId, string leader) => new()
-    {
-        GenerationId = group.Generation,
-        ProtocolType = group.ProtocolType,
-        ProtocolName = group.ProtocolName ?? GetAbsentProtocolName(waiting.ApiVersion),
-        Leader = leader,
-        MemberId = memberId,
-    };
+    private static JoinGroupResponse CreateJoinResponse(
+        ParkedRequest waiting, ClassicGroup group, string memberId, string leader) => new()
+        {
+            GenerationId = group.Generation,
+            ProtocolType = group.ProtocolType,
+            ProtocolName = group.ProtocolName ?? GetAbsentProtocolName(waiting.ApiVersion),
+            Leader = leader,
+            MemberId = memberId,
+        };
 
-    private static string? GetAbsentProtocolName(short version) => version >= FirstVersionWithNullProtocolName ? null : "";
+    private static string? GetAbsentProtocolName(short version) =>
+        version >= FirstVersionWithNullProtocolName ? null : "";
 
     private static void AddMembers(JoinGroupResponse response, ClassicGroup group)
     {

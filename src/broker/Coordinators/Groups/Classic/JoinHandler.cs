@@ -4,31 +4,47 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Classic;
 
-/// <summary>JoinGroup, versions 0 to 9: decides which clients become members, and when a join starts a rebalance.</summary>
+/// <summary>
+/// JoinGroup, versions 0 to 9: decides which clients become members, and when a join starts a rebalance.
+/// </summary>
 /// <remarks>
-/// A rebalance starts when a new member joins, when a member rejoins with changed metadata, or when the leader of a stable group rejoins. A static
-/// member that restarts in a stable group starts none, unless the group's protocol changes.
+/// A rebalance starts when a new member joins, when a member rejoins with changed metadata, or when the leader of a
+/// stable group rejoins. A static member that restarts in a stable group starts none, unless the group's protocol
+/// changes.
 /// </remarks>
-internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, ClassicRebalancer rebalancer, Func<Guid> newGuid)
+internal sealed class JoinHandler(
+    GroupSettings settings, GroupTable groups, ClassicRebalancer rebalancer, Func<Guid> newGuid)
 {
-    /// <summary>The most unused member ids that one group may have issued. Without a limit, a client could fill the memory.</summary>
+    /// <summary>
+    /// The most unused member ids that one group may have issued. Without a limit, a client could fill the memory.
+    /// </summary>
     public const int MaxPendingJoins = 10_000;
 
     private readonly record struct Join(
-        JoinGroupRequest Request, List<GroupProtocol> Protocols, string ClientId, string ClientHost, ParkedRequest ParkedRequest)
+        JoinGroupRequest Request,
+        List<GroupProtocol> Protocols,
+        string ClientId,
+        string ClientHost,
+        ParkedRequest ParkedRequest)
     {
         public TimeSpan SessionTimeout => TimeSpan.FromMilliseconds(Request.SessionTimeoutMs);
 
         /// <summary>
-        /// Falls back to the session timeout: version 0 has no rebalance timeout, and neither have members loaded from old records.
+        /// Falls back to the session timeout: version 0 has no rebalance timeout, and neither have members loaded from
+        /// old records.
         /// </summary>
-        public int RebalanceTimeoutMs => Request.RebalanceTimeoutMs < 0 ? Request.SessionTimeoutMs : Request.RebalanceTimeoutMs;
+        public int RebalanceTimeoutMs =>
+            Request.RebalanceTimeoutMs < 0 ? Request.SessionTimeoutMs : Request.RebalanceTimeoutMs;
     }
 
     public void Handle(in CoordinatorRequest envelope, JoinGroupRequest request, in Step step)
     {
         var join = new Join(
-            request, CopyProtocols(request), envelope.ClientId, envelope.ClientHost, new ParkedRequest(envelope.ReplyTo, envelope.ApiVersion));
+            request,
+            CopyProtocols(request),
+            envelope.ClientId,
+            envelope.ClientHost,
+            new ParkedRequest(envelope.ReplyTo, envelope.ApiVersion));
         var error = ValidateRequest(join);
         if (error != ErrorCode.None)
         {
@@ -40,7 +56,8 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         }
         else if (groups.TryGet(request.GroupId, out _))
         {
-            // The group is of a kind that takes no classic members. On UNKNOWN_MEMBER_ID, clients would join again forever.
+            // The group is of a kind that takes no classic members. On UNKNOWN_MEMBER_ID, clients would join again
+            // forever.
             step.FailJoin(join.ParkedRequest, "", ErrorCode.InconsistentGroupProtocol);
         }
         else if (request.MemberId.Length > 0)
@@ -115,8 +132,8 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     }
 
     /// <remarks>
-    /// During a rebalance only the members that have rejoined count. This shrinks a group whose limit was lowered: the last members to join are left
-    /// out.
+    /// During a rebalance only the members that have rejoined count. This shrinks a group whose limit was lowered: the
+    /// last members to join are left out.
     /// </remarks>
     private bool HasCapacityFor(ClassicGroup group, string memberId)
     {
@@ -189,8 +206,8 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     {
         var memberId = join.Request.MemberId;
         var instanceId = join.Request.GroupInstanceId;
-        // Also accept a member id that the former coordinator issued while the group was forming: no member can hold partitions under it yet, and
-        // librdkafka waits three seconds after UNKNOWN_MEMBER_ID.
+        // Also accept a member id that the former coordinator issued while the group was forming: no member can hold
+        // partitions under it yet, and librdkafka waits three seconds after UNKNOWN_MEMBER_ID.
         var isIdOfFormerCoordinator = group.WasForming && !group.HasMember(memberId);
         var isUnusedId = group.PendingJoins.ContainsKey(memberId) || isIdOfFormerCoordinator;
         if (instanceId is null && isUnusedId)
@@ -211,8 +228,8 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     }
 
     /// <summary>
-    /// A member that repeats its request after a lost response gets the current generation. A rebalance starts if the leader of a stable group
-    /// rejoins, because it wants to assign again, or if the member's metadata has changed.
+    /// A member that repeats its request after a lost response gets the current generation. A rebalance starts if the
+    /// leader of a stable group rejoins, because it wants to assign again, or if the member's metadata has changed.
     /// </summary>
     private void RejoinMember(ClassicGroup group, ClassicMember member, in Join join, in Step step)
     {
@@ -272,7 +289,8 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         var nothingChanges = group.State == GroupState.Stable && group.SelectProtocol() == group.ProtocolName;
         if (nothingChanges && ClassicRecords.GetMaxRecordBytes(group) <= settings.MaxBatchBytes)
         {
-            // The assignment of a static member belongs to its instance id, so its restart needs no rebalance (KIP-345).
+            // The assignment of a static member belongs to its instance id, so its restart needs no rebalance
+            // (KIP-345).
             group.SetAwaitingJoin(member, null);
             group.ReadSubscriptions();
             step.Effects.Append(ClassicRecords.OfGroup(group));
@@ -296,7 +314,9 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         step.FailParkedRequests(group, former, former.Id, ErrorCode.FencedInstanceId);
     }
 
-    /// <summary>Copies the protocols, because the request's buffer belongs to the connection. Duplicate names are skipped.</summary>
+    /// <summary>
+    /// Copies the protocols, because the request's buffer belongs to the connection. Duplicate names are skipped.
+    /// </summary>
     public static List<GroupProtocol> CopyProtocols(JoinGroupRequest request) =>
         [.. request.Protocols.DistinctBy(protocol => protocol.Name)
             .Select(protocol => new GroupProtocol(protocol.Name, protocol.Metadata.ToArray()))];

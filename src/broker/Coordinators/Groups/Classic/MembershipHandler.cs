@@ -7,7 +7,9 @@ namespace Milena.Coordinators.Groups.Classic;
 /// <summary>Heartbeat, versions 0 to 4, and LeaveGroup, versions 0 to 5.</summary>
 internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer rebalancer)
 {
-    /// <summary>Before this version, a LeaveGroup names one member, and the error is a top-level field of the response.</summary>
+    /// <summary>
+    /// Before this version, a LeaveGroup names one member, and the error is a top-level field of the response.
+    /// </summary>
     private const short FirstVersionWithBatchedLeave = 3;
 
     public void Handle(in CoordinatorRequest envelope, HeartbeatRequest request, in Step step) =>

@@ -62,7 +62,8 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
             return ErrorCode.IllegalGeneration;
         }
 
-        if (IsMismatch(request.ProtocolType, group.ProtocolType) || IsMismatch(request.ProtocolName, group.ProtocolName))
+        if (IsMismatch(request.ProtocolType, group.ProtocolType)
+            || IsMismatch(request.ProtocolName, group.ProtocolName))
         {
             return ErrorCode.InconsistentGroupProtocol;
         }
@@ -70,9 +71,11 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
         return group.State == GroupState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    private static bool IsMismatch(string? requestValue, string? groupValue) => requestValue is not null && groupValue is not null && requestValue != groupValue;
+    private static bool IsMismatch(string? requestValue, string? groupValue) =>
+        requestValue is not null && groupValue is not null && requestValue != groupValue;
 
-    private void SyncMember(ClassicGroup group, ClassicMember member, SyncGroupRequest request, ParkedRequest waiting, in Step step)
+    private void SyncMember(
+        ClassicGroup group, ClassicMember member, SyncGroupRequest request, ParkedRequest waiting, in Step step)
     {
         group.PendingSyncs.Remove(member.Id);
         if (group.PendingSyncs.Count == 0)
@@ -100,7 +103,8 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
     }
 
     /// <summary>
-    /// Completes the generation with the leader's assignment. The members get their responses when the group's record is committed.
+    /// Completes the generation with the leader's assignment. The members get their responses when the group's record
+    /// is committed.
     /// </summary>
     private void ApplyLeaderAssignment(ClassicGroup group, SyncGroupRequest request, in Step step)
     {

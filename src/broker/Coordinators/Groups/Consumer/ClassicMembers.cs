@@ -5,12 +5,16 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>JoinGroup, SyncGroup, Heartbeat and LeaveGroup of members that speak the classic protocol in a group of the newer one.</summary>
+/// <summary>
+/// JoinGroup, SyncGroup, Heartbeat and LeaveGroup of members that speak the classic protocol in a group of the newer
+/// one.
+/// </summary>
 /// <remarks>
-/// Such a member learns from its heartbeat that it must join again, revokes partitions by omitting them from its JoinGroup, and gets its assignment
-/// with SyncGroup. It is never the leader, because the coordinator assigns.
+/// Such a member learns from its heartbeat that it must join again, revokes partitions by omitting them from its
+/// JoinGroup, and gets its assignment with SyncGroup. It is never the leader, because the coordinator assigns.
 /// </remarks>
-internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, Membership membership, TargetAssignments targets, Func<Guid> newGuid)
+internal sealed class ClassicMembers(
+    GroupSettings settings, GroupTable groups, Membership membership, TargetAssignments targets, Func<Guid> newGuid)
 {
     private const short FirstVersionWithBatchedLeave = 3;
 
@@ -34,7 +38,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
                 step.Effects.Reply(envelope.ReplyTo, HandleSync(sync, group, step));
                 return true;
             case HeartbeatRequest heartbeat when groups.TryGet(heartbeat.GroupId, out ConsumerGroup? group):
-                step.Effects.Reply(envelope.ReplyTo, new HeartbeatResponse { ErrorCode = HandleHeartbeat(heartbeat, group, step) });
+                step.Effects.Reply(
+                    envelope.ReplyTo, new HeartbeatResponse { ErrorCode = HandleHeartbeat(heartbeat, group, step) });
                 return true;
             case LeaveGroupRequest leave when groups.TryGet(leave.GroupId, out ConsumerGroup? group):
                 step.Effects.Reply(envelope.ReplyTo, HandleLeave(leave, envelope.ApiVersion, group, step));
@@ -44,10 +49,16 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         }
     }
 
-    private JoinGroupResponse HandleJoin(in CoordinatorRequest envelope, JoinGroupRequest request, ConsumerGroup group, in Step step)
+    private JoinGroupResponse HandleJoin(
+        in CoordinatorRequest envelope, JoinGroupRequest request, ConsumerGroup group, in Step step)
     {
         JoinGroupResponse CreateErrorResponse(ErrorCode error, string memberId) =>
-            new() { ErrorCode = error, MemberId = memberId, ProtocolName = request.Protocols.FirstOrDefault()?.Name ?? "" };
+            new()
+            {
+                ErrorCode = error,
+                MemberId = memberId,
+                ProtocolName = request.Protocols.FirstOrDefault()?.Name ?? "",
+            };
 
         var timeout = TimeSpan.FromMilliseconds(request.SessionTimeoutMs);
         if (timeout < settings.MinSessionTimeout || timeout > settings.MaxSessionTimeout)
@@ -69,7 +80,9 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         }
 
         var memberId = request.MemberId.Length > 0 ? request.MemberId : $"{envelope.ClientId}-{newGuid()}";
-        if (request.MemberId.Length == 0 && request.GroupInstanceId is null && envelope.ApiVersion >= GroupResponses.JoinRequiresMemberId)
+        if (request.MemberId.Length == 0
+            && request.GroupInstanceId is null
+            && envelope.ApiVersion >= GroupResponses.JoinRequiresMemberId)
         {
             return CreateErrorResponse(ErrorCode.MemberIdRequired, memberId);
         }
@@ -100,7 +113,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             return CreateErrorResponse(failure.Error, memberId);
         }
 
-        var owned = EmbeddedProtocol.ResolveTopicIds(subscription.OwnedPartitions, topic => topic.Topic, topic => topic.Partitions, step.Cluster);
+        var owned = EmbeddedProtocol.ResolveTopicIds(
+            subscription.OwnedPartitions, topic => topic.Topic, topic => topic.Partitions, step.Cluster);
         var member = membership.ReconcileMember(group, memberId, owned, step);
         membership.RenewSession(group, member, step);
         membership.TryDowngradeToClassic(group, step);
@@ -116,7 +130,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
 
     private SyncGroupResponse HandleSync(SyncGroupRequest request, ConsumerGroup group, in Step step)
     {
-        var error = FindClassicMember(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
+        var error = FindClassicMember(
+            group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
         if (error != ErrorCode.None)
         {
             return new SyncGroupResponse { ErrorCode = error };
@@ -141,7 +156,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
 
     private ErrorCode HandleHeartbeat(HeartbeatRequest request, ConsumerGroup group, in Step step)
     {
-        var error = FindClassicMember(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
+        var error = FindClassicMember(
+            group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
         if (error != ErrorCode.None)
         {
             return error;
@@ -178,7 +194,9 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
     {
         var response = new LeaveGroupResponse();
         var leavingMembers = new HashSet<ConsumerMember>(ReferenceEqualityComparer.Instance);
-        var identities = version >= FirstVersionWithBatchedLeave ? request.Members : [new() { MemberId = request.MemberId }];
+        var identities = version >= FirstVersionWithBatchedLeave
+            ? request.Members
+            : [new() { MemberId = request.MemberId }];
         foreach (var identity in identities)
         {
             var error = FindLeavingMember(group, identity.MemberId, identity.GroupInstanceId, out var member);
@@ -188,7 +206,12 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             }
 
             response.Members.Add(
-                new LeaveGroupResponse.MemberResponse { MemberId = identity.MemberId, GroupInstanceId = identity.GroupInstanceId, ErrorCode = error });
+                new LeaveGroupResponse.MemberResponse
+                {
+                    MemberId = identity.MemberId,
+                    GroupInstanceId = identity.GroupInstanceId,
+                    ErrorCode = error,
+                });
         }
 
         membership.Remove(group, leavingMembers, step);
@@ -215,7 +238,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
 
     /// <param name="generation">The generation that the member must have; null accepts any.</param>
     /// <param name="member">Set where there is no error.</param>
-    private static ErrorCode FindClassicMember(ConsumerGroup group, string memberId, string? instanceId, int? generation, out ConsumerMember member)
+    private static ErrorCode FindClassicMember(
+        ConsumerGroup group, string memberId, string? instanceId, int? generation, out ConsumerMember member)
     {
         var isFound = instanceId is null
             ? group.TryGetMember(memberId, out member!)
@@ -244,7 +268,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
     }
 
     /// <summary>
-    /// Whether the classic members have an assignor in common. They need one at all times, in case the group is downgraded to the classic protocol.
+    /// Whether the classic members have an assignor in common. They need one at all times, in case the group is
+    /// downgraded to the classic protocol.
     /// </summary>
     private static bool HasCommonProtocol(ConsumerGroup group, string memberId, List<GroupProtocol> protocols)
     {

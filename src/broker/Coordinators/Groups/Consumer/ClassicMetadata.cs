@@ -9,7 +9,10 @@ internal sealed record ClassicMetadata(int SessionTimeoutMs, IReadOnlyList<Group
     public static ClassicMetadata FromRecord(ConsumerGroupMemberMetadataValue.ClassicMemberMetadataStruct recorded) =>
         new(
             recorded.SessionTimeoutMs,
-            [.. recorded.SupportedProtocols.Select(protocol => new GroupProtocol(protocol.Name, protocol.Metadata.ToArray()))]);
+            [
+                .. recorded.SupportedProtocols.Select(
+                    protocol => new GroupProtocol(protocol.Name, protocol.Metadata.ToArray())),
+            ]);
 
     public ConsumerGroupMemberMetadataValue.ClassicMemberMetadataStruct ToRecord() => new()
     {

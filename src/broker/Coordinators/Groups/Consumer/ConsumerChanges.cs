@@ -2,7 +2,9 @@ using Milena.Coordinators.Groups.Assigned;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Changes a consumer group and appends the records of the change, so that the log always matches the state.</summary>
+/// <summary>
+/// Changes a consumer group and appends the records of the change, so that the log always matches the state.
+/// </summary>
 internal static class ConsumerChanges
 {
     /// <summary>Adds or changes a member; what stays as it was is not written again.</summary>
@@ -34,7 +36,9 @@ internal static class ConsumerChanges
     /// <summary>Forgets a regular expression unless a member still has it.</summary>
     public static void DeletePatternIfUnused(this ConsumerGroup group, string? pattern, in Step step)
     {
-        if (pattern is not null && group.Patterns.All.ContainsKey(pattern) && group.Members.All(member => member.Pattern != pattern))
+        if (pattern is not null
+            && group.Patterns.All.ContainsKey(pattern)
+            && group.Members.All(member => member.Pattern != pattern))
         {
             group.SetPattern(pattern, null);
             step.Effects.Append(ConsumerRecords.OfPattern(group.Id, pattern, null));
@@ -55,8 +59,11 @@ internal static class ConsumerChanges
         step.Effects.Append(ConsumerRecords.OfEpoch(group));
     }
 
-    /// <summary>Applies a new target assignment. Records are written only for members whose target has changed.</summary>
-    public static void WriteTargets(this ConsumerGroup group, IReadOnlyDictionary<string, PartitionSet> targets, in Step step)
+    /// <summary>
+    /// Applies a new target assignment. Records are written only for members whose target has changed.
+    /// </summary>
+    public static void WriteTargets(
+        this ConsumerGroup group, IReadOnlyDictionary<string, PartitionSet> targets, in Step step)
     {
         foreach (var (memberId, target) in targets)
         {

@@ -5,7 +5,10 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>A group of the consumer protocol (KIP-848). Each partition belongs to at most one member, also while it is being revoked.</summary>
+/// <summary>
+/// A group of the consumer protocol (KIP-848). Each partition belongs to at most one member, also while it is being
+/// revoked.
+/// </summary>
 internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
 {
     public const string TypeName = "consumer";
@@ -13,7 +16,9 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     /// <summary>The epoch of a new group, as in Kafka. The first member that joins raises it.</summary>
     public const int FirstEpoch = 1;
 
-    /// <summary>From this version on, a commit carries the member epoch, and clients can handle STALE_MEMBER_EPOCH.</summary>
+    /// <summary>
+    /// From this version on, a commit carries the member epoch, and clients can handle STALE_MEMBER_EPOCH.
+    /// </summary>
     private const short FirstCommitVersionWithMemberEpoch = 9;
 
     private readonly Dictionary<string, string> _staticMembers = new(StringComparer.Ordinal);
@@ -86,7 +91,8 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     }
 
     /// <summary>True if no other member owns the partition or may still be reading it.</summary>
-    public bool IsFree(PartitionId partition, string memberId) => !_owners.TryGetValue(partition, out var owner) || owner == memberId;
+    public bool IsFree(PartitionId partition, string memberId) =>
+        !_owners.TryGetValue(partition, out var owner) || owner == memberId;
 
     public bool TryGetStaticMember(string instanceId, [NotNullWhen(true)] out ConsumerMember? member)
     {
@@ -103,8 +109,8 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
 
     public override ErrorCode CheckCommit(OffsetCommitRequest request, short version)
     {
-        // A commit without an epoch comes from an administrator, or from a consumer that assigns its partitions itself. It is allowed only while the
-        // group is empty.
+        // A commit without an epoch comes from an administrator, or from a consumer that assigns its partitions itself.
+        // It is allowed only while the group is empty.
         if (request.GenerationIdOrMemberEpoch < 0 && Members.Count == 0)
         {
             return ErrorCode.None;
@@ -139,23 +145,27 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         return HasValidEpoch(member, request) ? ErrorCode.None : ErrorCode.IllegalGeneration;
     }
 
-    public override ErrorCode CheckFetch(string? memberId, int memberEpoch) => CheckMemberOfFetch(memberId, memberEpoch);
+    public override ErrorCode CheckFetch(string? memberId, int memberEpoch) =>
+        CheckMemberOfFetch(memberId, memberEpoch);
 
     public override void Remove(in Step step) => ConsumerRecords.Delete(this, step.Effects);
 
     public override GroupSnapshot Snapshot() => CreateSnapshot(
-        member => $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={GetTarget(member.Id)}",
+        member =>
+            $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={GetTarget(member.Id)}",
         string.Join(',', SubscribedTopics.Order(StringComparer.Ordinal)));
 
     protected override IEnumerable<string> TopicsOf(ConsumerMember member) =>
-        member.Pattern is null ? member.Topics : member.Topics.Union(Patterns.TopicsOf(member.Pattern), StringComparer.Ordinal);
+        member.Pattern is null
+            ? member.Topics
+            : member.Topics.Union(Patterns.TopicsOf(member.Pattern), StringComparer.Ordinal);
 
     /// <summary>All topics that a member subscribes to, those of its regular expression included.</summary>
     public IEnumerable<string> GetSubscribedTopics(ConsumerMember member) => TopicsOf(member);
 
     /// <summary>
-    /// Whether a commit carries the member's epoch, or an older epoch in which the member already owned all the partitions. In that case the member
-    /// has not learned its new epoch yet.
+    /// Whether a commit carries the member's epoch, or an older epoch in which the member already owned all the
+    /// partitions. In that case the member has not learned its new epoch yet.
     /// </summary>
     private static bool HasValidEpoch(ConsumerMember member, OffsetCommitRequest commit)
     {

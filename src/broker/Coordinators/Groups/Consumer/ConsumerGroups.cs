@@ -3,7 +3,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>The consumer protocol (KIP-848): the coordinator assigns, and each member reaches its assignment independently.</summary>
+/// <summary>
+/// The consumer protocol (KIP-848): the coordinator assigns, and each member reaches its assignment independently.
+/// </summary>
 internal sealed class ConsumerGroups : IGroupKind
 {
     private readonly ConsumerReplay _replay;
@@ -18,7 +20,8 @@ internal sealed class ConsumerGroups : IGroupKind
         var migration = new Migration(settings, groups);
         _replay = new ConsumerReplay(groups);
         _membership = new Membership(settings.Consumer, groups, migration);
-        _heartbeatHandler = new GroupHeartbeatHandler(settings.Consumer, groups, migration, _membership, targets, newGuid);
+        _heartbeatHandler = new GroupHeartbeatHandler(
+            settings.Consumer, groups, migration, _membership, targets, newGuid);
         _classicMembers = new ClassicMembers(settings, groups, _membership, targets, newGuid);
         _describeHandler = new DescribeHandler(groups, targets);
     }

@@ -15,7 +15,9 @@ internal sealed record ConsumerMember(
     int RebalanceTimeoutMs)
     : AssignedMember(Id, ClientId, ClientHost, Rack, Topics, Epoch: 0, PreviousEpoch: 0, PartitionSet.Empty)
 {
-    /// <summary>The epoch of a static member that has left temporarily. Its partitions are reserved until its session ends.</summary>
+    /// <summary>
+    /// The epoch of a static member that has left temporarily. Its partitions are reserved until its session ends.
+    /// </summary>
     public const int StaticLeaveEpoch = -2;
 
     /// <summary>A regular expression of topics, besides <see cref="AssignedMember.Topics"/>; null for none.</summary>

@@ -13,7 +13,11 @@ internal static class ConsumerRecords
 
     public static CoordinatorRecord OfAssignment(ConsumerGroup group) => new(
         new ConsumerGroupTargetAssignmentMetadataKey { GroupId = group.Id },
-        new ConsumerGroupTargetAssignmentMetadataValue { AssignmentEpoch = group.AssignmentEpoch, AssignmentTimestamp = group.AssignedAtMs });
+        new ConsumerGroupTargetAssignmentMetadataValue
+        {
+            AssignmentEpoch = group.AssignmentEpoch,
+            AssignmentTimestamp = group.AssignedAtMs,
+        });
 
     public static CoordinatorRecord OfTarget(string groupId, string memberId, PartitionSet? target)
     {
@@ -80,7 +84,8 @@ internal static class ConsumerRecords
     /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
-        effects.Append(new(new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, Value: null));
+        effects.Append(
+            new(new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, Value: null));
         effects.Append(OfTarget(groupId, memberId, null));
         effects.Append(new(new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, Value: null));
     }
@@ -102,11 +107,13 @@ internal static class ConsumerRecords
         effects.Append(new(new ConsumerGroupMetadataKey { GroupId = group.Id }, Value: null));
     }
 
-    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> ToTopicPartitions(PartitionSet partitions, PartitionEpochs assignmentEpochs) =>
+    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> ToTopicPartitions(
+        PartitionSet partitions, PartitionEpochs assignmentEpochs) =>
         [.. partitions.ByTopic.Select(topic => new ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions
         {
             TopicId = topic.Topic,
             Partitions = topic.Partitions,
-            AssignmentEpochs = topic.Partitions.ConvertAll(partition => assignmentEpochs[new PartitionId(topic.Topic, partition)]),
+            AssignmentEpochs = topic.Partitions.ConvertAll(
+                partition => assignmentEpochs[new PartitionId(topic.Topic, partition)]),
         })];
 }

@@ -34,7 +34,9 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
     }
 
     private static void ApplyAssignmentEpoch(
-        ConsumerGroup group, ConsumerGroupTargetAssignmentMetadataKey key, ConsumerGroupTargetAssignmentMetadataValue? recorded)
+        ConsumerGroup group,
+        ConsumerGroupTargetAssignmentMetadataKey key,
+        ConsumerGroupTargetAssignmentMetadataValue? recorded)
     {
         group.AssignmentEpoch = recorded?.AssignmentEpoch ?? 0;
         group.AssignedAtMs = recorded?.AssignmentTimestamp ?? 0;
@@ -69,7 +71,8 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
         group.SetPattern(key.RegularExpression, resolved);
     }
 
-    private static void ApplyMember(ConsumerGroup group, ConsumerGroupMemberMetadataKey key, ConsumerGroupMemberMetadataValue? recorded)
+    private static void ApplyMember(
+        ConsumerGroup group, ConsumerGroupMemberMetadataKey key, ConsumerGroupMemberMetadataValue? recorded)
     {
         if (recorded is null)
         {
@@ -99,7 +102,9 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
     }
 
     private static void ApplyCurrentAssignment(
-        ConsumerGroup group, ConsumerGroupCurrentMemberAssignmentKey key, ConsumerGroupCurrentMemberAssignmentValue? recorded)
+        ConsumerGroup group,
+        ConsumerGroupCurrentMemberAssignmentKey key,
+        ConsumerGroupCurrentMemberAssignmentValue? recorded)
     {
         if (recorded is null)
         {
@@ -123,7 +128,8 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
             PreviousEpoch = recorded.PreviousMemberEpoch,
             State = (MemberState)recorded.State,
             Share = PartitionSet.Of(recorded.AssignedPartitions, topic => topic.TopicId, topic => topic.Partitions),
-            Revoking = PartitionSet.Of(recorded.PartitionsPendingRevocation, topic => topic.TopicId, topic => topic.Partitions),
+            Revoking = PartitionSet.Of(
+                recorded.PartitionsPendingRevocation, topic => topic.TopicId, topic => topic.Partitions),
             Since = PartitionEpochs.Of(ReadAssignmentEpochs(recorded)),
         });
     }

@@ -6,20 +6,25 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>The subscriptions and assignments that classic consumers exchange. Their bytes begin with a version.</summary>
+/// <summary>
+/// The subscriptions and assignments that classic consumers exchange. Their bytes begin with a version.
+/// </summary>
 internal static class EmbeddedProtocol
 {
     /// <summary>Later versions are read and served in this version, which all newer clients understand.</summary>
     private const short HighestVersion = 3;
 
-    public static bool TryReadSubscription(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out ConsumerProtocolSubscription? subscription)
+    public static bool TryReadSubscription(
+        ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out ConsumerProtocolSubscription? subscription)
     {
         subscription = null;
-        return TryReadVersion(bytes, out var version) && ConsumerProtocolSubscription.TryRead(bytes[sizeof(short)..], version, out subscription);
+        return TryReadVersion(bytes, out var version)
+            && ConsumerProtocolSubscription.TryRead(bytes[sizeof(short)..], version, out subscription);
     }
 
     /// <summary>Reads an assignment. It has no bytes at all if the group never completed a rebalance.</summary>
-    public static bool TryReadAssignment(ReadOnlyMemory<byte> bytes, MetadataImage cluster, [NotNullWhen(true)] out PartitionSet? share)
+    public static bool TryReadAssignment(
+        ReadOnlyMemory<byte> bytes, MetadataImage cluster, [NotNullWhen(true)] out PartitionSet? share)
     {
         share = PartitionSet.Empty;
         if (bytes.Length == 0)
@@ -27,12 +32,14 @@ internal static class EmbeddedProtocol
             return true;
         }
 
-        if (!TryReadVersion(bytes, out var version) || !ConsumerProtocolAssignment.TryRead(bytes[sizeof(short)..], version, out var assignment))
+        if (!TryReadVersion(bytes, out var version)
+            || !ConsumerProtocolAssignment.TryRead(bytes[sizeof(short)..], version, out var assignment))
         {
             return false;
         }
 
-        share = ResolveTopicIds(assignment.AssignedPartitions, topic => topic.Topic, topic => topic.Partitions, cluster);
+        share = ResolveTopicIds(
+            assignment.AssignedPartitions, topic => topic.Topic, topic => topic.Partitions, cluster);
         return true;
     }
 

@@ -5,9 +5,17 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>ConsumerGroupHeartbeat, versions 0 and 1: members use it to join, subscribe, report and receive partitions, and leave.</summary>
+/// <summary>
+/// ConsumerGroupHeartbeat, versions 0 and 1: members use it to join, subscribe, report and receive partitions, and
+/// leave.
+/// </summary>
 internal sealed class GroupHeartbeatHandler(
-    ConsumerGroupSettings settings, GroupTable groups, Migration migration, Membership membership, TargetAssignments targets, Func<Guid> newGuid)
+    ConsumerGroupSettings settings,
+    GroupTable groups,
+    Migration migration,
+    Membership membership,
+    TargetAssignments targets,
+    Func<Guid> newGuid)
 {
     private const int UnchangedTimeoutMs = -1;
 
@@ -18,12 +26,18 @@ internal sealed class GroupHeartbeatHandler(
         if (error is null)
         {
             var isLeaving = request.MemberEpoch < 0;
-            error = isLeaving ? HandleLeave(request, response, step) : HandleHeartbeat(envelope, request, response, step);
+            error = isLeaving
+                ? HandleLeave(request, response, step)
+                : HandleHeartbeat(envelope, request, response, step);
         }
 
         if (error is { } rejected)
         {
-            response = new ConsumerGroupHeartbeatResponse { ErrorCode = rejected.Error, ErrorMessage = ErrorText.Clip(rejected.Message) };
+            response = new ConsumerGroupHeartbeatResponse
+            {
+                ErrorCode = rejected.Error,
+                ErrorMessage = ErrorText.Clip(rejected.Message),
+            };
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
@@ -58,7 +72,8 @@ internal sealed class GroupHeartbeatHandler(
         return hasTimeout && hasSubscription && request.TopicPartitions is not null;
     }
 
-    private GroupError? HandleLeave(ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
+    private GroupError? HandleLeave(
+        ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
     {
         if (!groups.TryGet(request.GroupId, out ConsumerGroup? group))
         {
@@ -85,7 +100,10 @@ internal sealed class GroupHeartbeatHandler(
     }
 
     private GroupError? HandleHeartbeat(
-        in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
+        in CoordinatorRequest envelope,
+        ConsumerGroupHeartbeatRequest request,
+        ConsumerGroupHeartbeatResponse response,
+        in Step step)
     {
         var isJoining = request.MemberEpoch == HeartbeatChecks.JoinEpoch;
         if (!groups.TryGet(request.GroupId, out ConsumerGroup? group))
@@ -216,10 +234,12 @@ internal sealed class GroupHeartbeatHandler(
         return new ConsumerGroupHeartbeatResponse.AssignmentStruct { TopicPartitions = [.. topics] };
     }
 
-    private static GroupError CreateGroupNotFoundError(string groupId) => new(ErrorCode.GroupIdNotFound, $"Consumer group {groupId} not found.");
+    private static GroupError CreateGroupNotFoundError(string groupId) =>
+        new(ErrorCode.GroupIdNotFound, $"Consumer group {groupId} not found.");
 
     /// <param name="member">Set where there is no rejection.</param>
-    private static GroupError? FindMember(ConsumerGroup group, ConsumerGroupHeartbeatRequest request, out ConsumerMember member)
+    private static GroupError? FindMember(
+        ConsumerGroup group, ConsumerGroupHeartbeatRequest request, out ConsumerMember member)
     {
         member = null!;
         if (request.InstanceId is not { } instanceId)
@@ -251,10 +271,11 @@ internal sealed class GroupHeartbeatHandler(
     }
 
     /// <summary>
-    /// Shortens the interval until the group is settled. Otherwise members that join together would learn their new assignments a whole interval
-    /// later.
+    /// Shortens the interval until the group is settled. Otherwise members that join together would learn their new
+    /// assignments a whole interval later.
     /// </summary>
-    private TimeSpan GetHeartbeatInterval(in CoordinatorRequest envelope, ConsumerGroup group, ConsumerMember member, in Step step)
+    private TimeSpan GetHeartbeatInterval(
+        in CoordinatorRequest envelope, ConsumerGroup group, ConsumerMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isReconciled = group.Epoch == group.AssignmentEpoch

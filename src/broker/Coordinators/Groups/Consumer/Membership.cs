@@ -5,7 +5,8 @@ using Milena.Model;
 namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// Admits members to consumer groups and reconciles them. Removes members that leave, time out or do not revoke partitions in time.
+/// Admits members to consumer groups and reconciles them. Removes members that leave, time out or do not revoke
+/// partitions in time.
 /// </summary>
 internal sealed class Membership(ConsumerGroupSettings settings, GroupTable groups, Migration migration)
 {
@@ -22,8 +23,16 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     /// <param name="speaksClassic">
     /// True for the classic protocol, in which a static member replaces its predecessor even if that has not left.
     /// </param>
-    /// <param name="member">The member as it was before this request. A new member is not added to the group yet.</param>
-    public GroupError? Admit(ConsumerGroup group, string memberId, string? instanceId, bool speaksClassic, in Step step, out ConsumerMember member)
+    /// <param name="member">
+    /// The member as it was before this request. A new member is not added to the group yet.
+    /// </param>
+    public GroupError? Admit(
+        ConsumerGroup group,
+        string memberId,
+        string? instanceId,
+        bool speaksClassic,
+        in Step step,
+        out ConsumerMember member)
     {
         if (instanceId is not null && group.TryGetStaticMember(instanceId, out var current) && current.Id != memberId)
         {
@@ -93,7 +102,9 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
         }
     }
 
-    /// <summary>Marks a static member as temporarily away. Its partitions are reserved until its session ends.</summary>
+    /// <summary>
+    /// Marks a static member as temporarily away. Its partitions are reserved until its session ends.
+    /// </summary>
     public void LeaveTemporarily(ConsumerGroup group, ConsumerMember member, in Step step)
     {
         _revocations.End(group.Id, member.Id, step);
@@ -180,7 +191,9 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             return false;
         }
 
-        if (sessions.TryExpire(timer, step) && groups.TryGet(timer.Owner, out ConsumerGroup? group) && group.TryGetMember(timer.Member, out var member))
+        if (sessions.TryExpire(timer, step)
+            && groups.TryGet(timer.Owner, out ConsumerGroup? group)
+            && group.TryGetMember(timer.Member, out var member))
         {
             Remove(group, [member], step);
         }
@@ -189,7 +202,8 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     }
 
     /// <summary>Replaces a static member that has rejoined under a new id. It keeps its assignment.</summary>
-    private ConsumerMember ReplaceStaticMember(ConsumerGroup group, ConsumerMember former, string memberId, in Step step)
+    private ConsumerMember ReplaceStaticMember(
+        ConsumerGroup group, ConsumerMember former, string memberId, in Step step)
     {
         var target = group.GetTarget(former.Id);
         CancelMemberTimers(group.Id, former.Id, step);

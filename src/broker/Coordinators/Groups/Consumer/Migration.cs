@@ -4,15 +4,16 @@ using Milena.Model;
 namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// Migrates a running group to the consumer protocol when the first member of that protocol joins, and back to the classic protocol when the last one
-/// leaves.
+/// Migrates a running group to the consumer protocol when the first member of that protocol joins, and back to the
+/// classic protocol when the last one leaves.
 /// </summary>
 internal sealed class Migration(GroupSettings settings, GroupTable groups)
 {
     private readonly ClassicRebalancer _rebalancer = new(settings);
 
     /// <summary>
-    /// Creates the group for the first member of the consumer protocol. Members of an existing classic group stay and keep their protocol.
+    /// Creates the group for the first member of the consumer protocol. Members of an existing classic group stay and
+    /// keep their protocol.
     /// </summary>
     /// <param name="group">Set where there is no rejection.</param>
     public GroupError? CreateOrUpgradeGroup(string groupId, in Step step, out ConsumerGroup group)
@@ -36,7 +37,9 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         return null;
     }
 
-    /// <summary>Downgrades a group that has only classic members left. They then assign their partitions themselves again.</summary>
+    /// <summary>
+    /// Downgrades a group that has only classic members left. They then assign their partitions themselves again.
+    /// </summary>
     /// <returns>Whether the group is a classic one now.</returns>
     public bool TryDowngradeToClassic(ConsumerGroup group, in Step step)
     {
@@ -53,7 +56,8 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
                 RebalanceTimeoutMs = member.RebalanceTimeoutMs,
                 SessionTimeoutMs = member.Classic!.SessionTimeoutMs,
                 Protocols = member.Classic.Protocols,
-                Assignment = EmbeddedProtocol.WriteAssignment(member.Share, member.Classic.Protocols[0].Metadata, step.Cluster),
+                Assignment = EmbeddedProtocol.WriteAssignment(
+                    member.Share, member.Classic.Protocols[0].Metadata, step.Cluster),
             });
         }
 
@@ -104,7 +108,8 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
                 return false;
             }
 
-            // A client's assignor may have given one partition to two members. The consumer protocol allows one: skip partitions that are taken.
+            // A client's assignor may have given one partition to two members. The consumer protocol allows one: skip
+            // partitions that are taken.
             share = share.Where(partition => group.IsFree(partition, member.Id));
             group.SetTarget(member.Id, share);
             group.Set(new ConsumerMember(
@@ -128,7 +133,9 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         return true;
     }
 
-    /// <summary>Asks the members that wait for the classic rebalance to join again, and cancels the classic timers.</summary>
+    /// <summary>
+    /// Asks the members that wait for the classic rebalance to join again, and cancels the classic timers.
+    /// </summary>
     private static void AbortClassicRebalance(ClassicGroup classic, in Step step)
     {
         foreach (var member in classic.Members)

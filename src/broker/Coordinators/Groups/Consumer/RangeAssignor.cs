@@ -2,7 +2,10 @@ using Milena.Coordinators.Groups.Assigned;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Divides each topic separately into ranges of partitions. Topics with the same partition count and members are divided alike.</summary>
+/// <summary>
+/// Divides each topic separately into ranges of partitions. Topics with the same partition count and members are
+/// divided alike.
+/// </summary>
 internal sealed class RangeAssignor : IPartitionAssignor
 {
     public const string AssignorName = "range";
@@ -11,7 +14,8 @@ internal sealed class RangeAssignor : IPartitionAssignor
 
     public IReadOnlyDictionary<string, PartitionSet> Assign(IReadOnlyList<Subscriber> members)
     {
-        var assignments = members.ToDictionary(member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
+        var assignments = members.ToDictionary(
+            member => member.Id, _ => new List<PartitionId>(), StringComparer.Ordinal);
 
         // A static member keeps its place when it comes back under another id; static members come first.
         var orderedMembers = members

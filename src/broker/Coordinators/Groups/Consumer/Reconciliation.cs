@@ -3,8 +3,8 @@ using Milena.Coordinators.Groups.Assigned;
 namespace Milena.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// Moves a member toward its target assignment, one step per heartbeat. The member first revokes the partitions it loses, and then receives those
-/// that are free.
+/// Moves a member toward its target assignment, one step per heartbeat. The member first revokes the partitions it
+/// loses, and then receives those that are free.
 /// </summary>
 internal static class Reconciliation
 {
@@ -25,7 +25,8 @@ internal static class Reconciliation
                 return member;
             }
 
-            // The revocation is done. Raise the epoch, so that a repeated request from before the revocation can be recognized.
+            // The revocation is done. Raise the epoch, so that a repeated request from before the revocation can be
+            // recognized.
             epoch++;
         }
 
@@ -44,9 +45,11 @@ internal static class Reconciliation
         return UpdateAssignment(member, group.AssignmentEpoch, state, kept.Union(free), PartitionSet.Empty);
     }
 
-    private static bool MayStillOwnAny(PartitionSet revoked, PartitionSet? owned) => owned is null || owned.Overlaps(revoked);
+    private static bool MayStillOwnAny(PartitionSet revoked, PartitionSet? owned) =>
+        owned is null || owned.Overlaps(revoked);
 
-    private static ConsumerMember UpdateAssignment(ConsumerMember member, int epoch, MemberState state, PartitionSet share, PartitionSet revoking)
+    private static ConsumerMember UpdateAssignment(
+        ConsumerMember member, int epoch, MemberState state, PartitionSet share, PartitionSet revoking)
     {
         var updated = member with { Epoch = epoch, State = state, Share = share, Revoking = revoking };
         if (updated.HasSameAssignment(member))

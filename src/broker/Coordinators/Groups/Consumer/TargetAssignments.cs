@@ -9,16 +9,20 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
 {
     private const int BytesPerPartition = sizeof(int);
 
-    private static readonly IReadOnlyList<IPartitionAssignor> BuiltInAssignors = [new UniformAssignor(), new RangeAssignor()];
+    private static readonly IReadOnlyList<IPartitionAssignor> BuiltInAssignors =
+        [new UniformAssignor(), new RangeAssignor()];
 
     /// <summary>The assignors that the broker's settings name, without those that are not implemented.</summary>
     private readonly IReadOnlyList<IPartitionAssignor> _assignors =
         [.. settings.Assignors.SelectMany(name => BuiltInAssignors.Where(assignor => assignor.Name == name))];
 
     /// <summary>
-    /// Stores a member's subscription. The group gets a new epoch if the subscription or the cluster's topics require a new assignment.
+    /// Stores a member's subscription. The group gets a new epoch if the subscription or the cluster's topics require a
+    /// new assignment.
     /// </summary>
-    /// <param name="maySee">Whether the member is authorized to see a topic that its regular expression matches.</param>
+    /// <param name="maySee">
+    /// Whether the member is authorized to see a topic that its regular expression matches.
+    /// </param>
     public void Subscribe(ConsumerGroup group, ConsumerMember member, Func<string, bool> maySee, in Step step)
     {
         var isChanged = !group.TryGetMember(member.Id, out var former)
@@ -26,7 +30,8 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
             || member.Pattern != former.Pattern
             || member.Assignor != former.Assignor;
         group.WriteMember(member, step);
-        // As in Kafka, a member gets the topics that it names first, and those of a new expression with its next heartbeat.
+        // As in Kafka, a member gets the topics that it names first, and those of a new expression with its next
+        // heartbeat.
         var isDeferred = member.Topics.Count > 0 && member.Pattern != former?.Pattern;
         if (!isDeferred && member.Pattern is { } pattern)
         {
@@ -57,10 +62,12 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
     }
 
     /// <summary>
-    /// Computes the assignment for the group epoch, unless the last one is too recent: members that join together are assigned together.
+    /// Computes the assignment for the group epoch, unless the last one is too recent: members that join together are
+    /// assigned together.
     /// </summary>
     /// <param name="isResubscribed">
-    /// Whether the member has just changed its topics. Then a lone member waits too: librdkafka can hang if it unsubscribes while it revokes.
+    /// Whether the member has just changed its topics. Then a lone member waits too: librdkafka can hang if it
+    /// unsubscribes while it revokes.
     /// </param>
     public GroupError? Assign(ConsumerGroup group, in Step step, bool isResubscribed = false)
     {
@@ -77,7 +84,8 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
         var subscribers = group.Members.Select(member => CreateSubscriber(group, member, cluster)).ToList();
         var targets = SelectAssignor(group).Assign(subscribers);
         var bytes = targets.Sum(target =>
-            (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key) + (target.Value.Count * BytesPerPartition));
+            (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key)
+                + (target.Value.Count * BytesPerPartition));
         if (bytes > maxBatchBytes)
         {
             return new GroupError(
@@ -100,7 +108,8 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
 
     /// <summary>The assignor that most members ask for. In a tie, the first in the broker's settings wins.</summary>
     private IPartitionAssignor SelectAssignor(ConsumerGroup group) =>
-        _assignors.MaxBy(assignor => group.Members.Count(member => member.Assignor == assignor.Name)) ?? BuiltInAssignors[0];
+        _assignors.MaxBy(assignor => group.Members.Count(member => member.Assignor == assignor.Name))
+        ?? BuiltInAssignors[0];
 
     public string AssignorNameOf(ConsumerGroup group) => SelectAssignor(group).Name;
 }

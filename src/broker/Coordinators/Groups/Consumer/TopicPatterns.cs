@@ -13,7 +13,8 @@ internal sealed record ResolvedPattern(IReadOnlyList<string> Topics, long Metada
 
 /// <summary>The regular expressions of a group's members, with the topics that they match.</summary>
 /// <remarks>
-/// Matching time depends only on the length of the topic name, for any expression. Look-around and back-references are therefore not supported.
+/// Matching time depends only on the length of the topic name, for any expression. Look-around and back-references are
+/// therefore not supported.
 /// </remarks>
 internal sealed class TopicPatterns
 {
@@ -23,7 +24,10 @@ internal sealed class TopicPatterns
     /// <summary>The shortest time between two matches of the same expression against the cluster's topics.</summary>
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>After this time, unchanged topics are matched again, because members may have been authorized to see more of them.</summary>
+    /// <summary>
+    /// After this time, unchanged topics are matched again, because members may have been authorized to see more of
+    /// them.
+    /// </summary>
     private static readonly TimeSpan MaxInterval = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, (ImmutableDictionary<string, TopicImage> Topics, DateTimeOffset At)> _lastMatches = new(StringComparer.Ordinal);
@@ -31,7 +35,8 @@ internal sealed class TopicPatterns
 
     public IReadOnlyDictionary<string, ResolvedPattern> All => _resolved;
 
-    public IReadOnlyList<string> TopicsOf(string pattern) => _resolved.TryGetValue(pattern, out var resolved) ? resolved.Topics : [];
+    public IReadOnlyList<string> TopicsOf(string pattern) =>
+        _resolved.TryGetValue(pattern, out var resolved) ? resolved.Topics : [];
 
     public static GroupError? Check(string pattern)
     {
@@ -45,7 +50,9 @@ internal sealed class TopicPatterns
             $"The subscription's pattern `{pattern}` cannot be read as RE2: {problem}");
     }
 
-    /// <summary>Matches an expression against the cluster's topics, if they have changed since the last match.</summary>
+    /// <summary>
+    /// Matches an expression against the cluster's topics, if they have changed since the last match.
+    /// </summary>
     /// <returns>Null if it matches what it did before.</returns>
     public ResolvedPattern? Resolve(string pattern, Func<string, bool> maySee, in Step step)
     {
@@ -63,7 +70,9 @@ internal sealed class TopicPatterns
         _lastMatches[pattern] = (topics, step.Now);
         // A stored expression that this version refuses matches no topic, and must not stop its group.
         var regex = CompilePattern(pattern, out _);
-        var matching = topics.Keys.Where(name => regex?.IsMatch(name) == true && maySee(name)).Order(StringComparer.Ordinal).ToList();
+        var matching = topics.Keys.Where(name => regex?.IsMatch(name) == true && maySee(name))
+            .Order(StringComparer.Ordinal)
+            .ToList();
         if (former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal))
         {
             return null;

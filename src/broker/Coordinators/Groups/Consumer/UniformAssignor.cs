@@ -2,20 +2,28 @@ using Milena.Coordinators.Groups.Assigned;
 
 namespace Milena.Coordinators.Groups.Consumer;
 
-/// <summary>Gives all members the same number of partitions, as far as their subscriptions allow, and lets them keep what they have.</summary>
+/// <summary>
+/// Gives all members the same number of partitions, as far as their subscriptions allow, and lets them keep what they
+/// have.
+/// </summary>
 internal sealed class UniformAssignor : IPartitionAssignor
 {
     public const string AssignorName = "uniform";
 
-    /// <summary>Limits the balancing passes. With subscriptions that overlap only a little, further passes gain too little.</summary>
+    /// <summary>
+    /// Limits the balancing passes. With subscriptions that overlap only a little, further passes gain too little.
+    /// </summary>
     private const int MaxPasses = 100;
 
     public string Name => AssignorName;
 
     public IReadOnlyDictionary<string, PartitionSet> Assign(IReadOnlyList<Subscriber> members)
     {
-        var shares = members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(member => new Share(member)).ToList();
-        var subscribers = shares.SelectMany(share => share.Member.Topics.Select(topic => (topic.Id, topic.Partitions.Length, Share: share)))
+        var shares = members.OrderBy(member => member.Id, StringComparer.Ordinal)
+            .Select(member => new Share(member))
+            .ToList();
+        var subscribers = shares.SelectMany(
+            share => share.Member.Topics.Select(topic => (topic.Id, topic.Partitions.Length, Share: share)))
             .GroupBy(entry => (entry.Id, entry.Length), entry => entry.Share)
             .OrderBy(topic => topic.Key.Id)
             .ToDictionary(topic => topic.Key, topic => topic.ToList());
@@ -36,7 +44,8 @@ internal sealed class UniformAssignor : IPartitionAssignor
             BalancePartitions(subscribers, owners);
         }
 
-        return shares.ToDictionary(share => share.Member.Id, share => PartitionSet.Of(share.Partitions), StringComparer.Ordinal);
+        return shares.ToDictionary(
+            share => share.Member.Id, share => PartitionSet.Of(share.Partitions), StringComparer.Ordinal);
     }
 
     private static void AssignUnownedPartitions(
@@ -59,7 +68,8 @@ internal sealed class UniformAssignor : IPartitionAssignor
     }
 
     /// <summary>Lets each member keep its current partitions of the topics that it still subscribes to.</summary>
-    private static Dictionary<PartitionId, Share> KeepCurrentPartitions(List<Share> shares, IEnumerable<(Guid Id, int Length)> topics)
+    private static Dictionary<PartitionId, Share> KeepCurrentPartitions(
+        List<Share> shares, IEnumerable<(Guid Id, int Length)> topics)
     {
         var partitionCounts = topics.ToDictionary(topic => topic.Id, topic => topic.Length);
         var owners = new Dictionary<PartitionId, Share>(partitionCounts.Values.Sum());
@@ -68,7 +78,9 @@ internal sealed class UniformAssignor : IPartitionAssignor
             var subscribed = share.Member.Topics.Select(topic => topic.Id).ToHashSet();
             foreach (var partition in share.Member.Current)
             {
-                if (subscribed.Contains(partition.Topic) && partition.Partition < partitionCounts[partition.Topic] && owners.TryAdd(partition, share))
+                if (subscribed.Contains(partition.Topic)
+                    && partition.Partition < partitionCounts[partition.Topic]
+                    && owners.TryAdd(partition, share))
                 {
                     share.Partitions.Add(partition);
                 }
@@ -79,9 +91,11 @@ internal sealed class UniformAssignor : IPartitionAssignor
     }
 
     /// <summary>
-    /// Takes partitions away from members that have more than an equal part. Only for groups whose members all subscribe to the same topics.
+    /// Takes partitions away from members that have more than an equal part. Only for groups whose members all
+    /// subscribe to the same topics.
     /// </summary>
-    private static void RevokeExcessPartitions(List<Share> shares, int partitionCount, Dictionary<PartitionId, Share> owners)
+    private static void RevokeExcessPartitions(
+        List<Share> shares, int partitionCount, Dictionary<PartitionId, Share> owners)
     {
         var (minQuota, extraPartitions) = Math.DivRem(partitionCount, shares.Count);
         foreach (var share in shares.OrderByDescending(share => share.Partitions.Count))
@@ -100,8 +114,12 @@ internal sealed class UniformAssignor : IPartitionAssignor
         }
     }
 
-    /// <summary>Moves each partition to a subscriber that has at least two partitions fewer than its owner, until no such move is left.</summary>
-    private static void BalancePartitions(Dictionary<(Guid Id, int Length), List<Share>> subscribers, Dictionary<PartitionId, Share> owners)
+    /// <summary>
+    /// Moves each partition to a subscriber that has at least two partitions fewer than its owner, until no such move
+    /// is left.
+    /// </summary>
+    private static void BalancePartitions(
+        Dictionary<(Guid Id, int Length), List<Share>> subscribers, Dictionary<PartitionId, Share> owners)
     {
         var hasMoved = true;
         for (var pass = 0; hasMoved && pass < MaxPasses; pass++)

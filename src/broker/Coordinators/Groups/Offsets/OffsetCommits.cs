@@ -4,8 +4,12 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>OffsetCommit, versions 2 to 10, TxnOffsetCommit as an OffsetCommit with a producer, and OffsetDelete.</summary>
-/// <remarks>Topics come with their names, and with their ids if the caller knows them. The caller checks that the topics exist.</remarks>
+/// <summary>
+/// OffsetCommit, versions 2 to 10, TxnOffsetCommit as an OffsetCommit with a producer, and OffsetDelete.
+/// </summary>
+/// <remarks>
+/// Topics come with their names, and with their ids if the caller knows them. The caller checks that the topics exist.
+/// </remarks>
 internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
 {
     /// <summary>From this version on clients know that a group may be unknown (KIP-848).</summary>
@@ -17,7 +21,9 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
     {
         groups.TryGet(request.GroupId, out var group);
         var producer = envelope.Producer;
-        var error = producer is null ? ValidateCommit(group, request, envelope.ApiVersion) : ValidateTransactionalCommit(group, request, producer.Value);
+        var error = producer is null
+            ? ValidateCommit(group, request, envelope.ApiVersion)
+            : ValidateTransactionalCommit(group, request, producer.Value);
         if (error == ErrorCode.None && EstimateBatchBytes(request, step) > settings.MaxBatchBytes)
         {
             error = ErrorCode.InvalidCommitOffsetSize;
@@ -31,7 +37,11 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         var response = new OffsetCommitResponse();
         foreach (var topic in request.Topics)
         {
-            var topicResponse = new OffsetCommitResponse.OffsetCommitResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
+            var topicResponse = new OffsetCommitResponse.OffsetCommitResponseTopic
+            {
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+            };
             response.Topics.Add(topicResponse);
             foreach (var partition in topic.Partitions)
             {
@@ -99,7 +109,8 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         return version >= FirstVersionWithGroupIdNotFound ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
     }
 
-    private ErrorCode ValidateTransactionalCommit(Group? group, OffsetCommitRequest request, TransactionalProducer producer)
+    private ErrorCode ValidateTransactionalCommit(
+        Group? group, OffsetCommitRequest request, TransactionalProducer producer)
     {
         if (Names.IsTooLong(request.GroupId))
         {
@@ -130,7 +141,8 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         OffsetCommitRequest.OffsetCommitRequestPartition partition,
         in Step step)
     {
-        if (partition.CommittedMetadata?.Length > settings.OffsetMetadataMaxBytes || Names.IsTooLong(partition.CommittedMetadata))
+        if (partition.CommittedMetadata?.Length > settings.OffsetMetadataMaxBytes
+            || Names.IsTooLong(partition.CommittedMetadata))
         {
             return ErrorCode.OffsetMetadataTooLarge;
         }
@@ -156,7 +168,8 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         if (producer is not null)
         {
             step.Effects.Producer = producer;
-            step.Effects.Append(OffsetRecords.OfOffset(request.GroupId, topic.Name, partition.PartitionIndex, committed));
+            step.Effects.Append(
+                OffsetRecords.OfOffset(request.GroupId, topic.Name, partition.PartitionIndex, committed));
             groups.InTransactions.Set(producer.Value, request.GroupId, topic.Name, partition.PartitionIndex, committed);
             return ErrorCode.None;
         }
@@ -188,7 +201,8 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             var mirrorBytes = step.Cluster.Mirrors.Find(topic.TopicId) is null ? 0 : OffsetRecords.MaxBytesOfSource;
             foreach (var partition in topic.Partitions)
             {
-                bytes += mirrorBytes + OffsetRecords.MaxBytesOfOffset(request.GroupId, topic.Name, partition.CommittedMetadata ?? "");
+                bytes += mirrorBytes
+                    + OffsetRecords.MaxBytesOfOffset(request.GroupId, topic.Name, partition.CommittedMetadata ?? "");
             }
         }
 

@@ -5,7 +5,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>CopyGroupOffsets: a mirror reads and sets the offsets of groups on its topics, also while the groups have members.</summary>
+/// <summary>
+/// CopyGroupOffsets: a mirror reads and sets the offsets of groups on its topics, also while the groups have members.
+/// </summary>
 /// <remarks>
 /// The mirror decides which offset is valid. Each change is a compare-and-set: it is skipped unless the stored offset
 /// is the one that the mirror has read. So neither a slow mirror nor two concurrent mirrors overwrite a later offset.
@@ -34,7 +36,11 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         foreach (var groupRequest in request.Groups)
         {
             groups.TryGet(groupRequest.GroupId, out var group);
-            var result = new CopyGroupOffsetsResponse.CopiedGroup { GroupId = groupRequest.GroupId, ErrorCode = ValidateChanges(group, groupRequest) };
+            var result = new CopyGroupOffsetsResponse.CopiedGroup
+            {
+                GroupId = groupRequest.GroupId,
+                ErrorCode = ValidateChanges(group, groupRequest),
+            };
             response.Groups.Add(result);
             if (result.ErrorCode != ErrorCode.None)
             {
@@ -76,7 +82,8 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         return ErrorCode.None;
     }
 
-    private static void DescribeMirroredOffsets(Group? group, CopyGroupOffsetsResponse.CopiedGroup response, in Step step)
+    private static void DescribeMirroredOffsets(
+        Group? group, CopyGroupOffsetsResponse.CopiedGroup response, in Step step)
     {
         if (group is null)
         {
@@ -93,22 +100,27 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             }
 
             var isRead = response.HasMembers && group.IsSubscribedTo(name);
-            response.Offsets.AddRange(partitions.Where(partition => FindOffset(group, name, topic.Id, partition.Key) is not null)
-                .Select(partition => new CopyGroupOffsetsResponse.PartitionOffset
-                {
-                    Topic = name,
-                    PartitionIndex = partition.Key,
-                    Offset = partition.Value.Offset,
-                    Metadata = partition.Value.Metadata,
-                    SourceOffset = partition.Value.SourceOffset,
-                    IsCopied = partition.Value.IsCopied,
-                    IsRead = isRead,
-                }));
+            response.Offsets.AddRange(
+                partitions.Where(partition => FindOffset(group, name, topic.Id, partition.Key) is not null)
+                    .Select(partition => new CopyGroupOffsetsResponse.PartitionOffset
+                    {
+                        Topic = name,
+                        PartitionIndex = partition.Key,
+                        Offset = partition.Value.Offset,
+                        Metadata = partition.Value.Metadata,
+                        SourceOffset = partition.Value.SourceOffset,
+                        IsCopied = partition.Value.IsCopied,
+                        IsRead = isRead,
+                    }));
         }
     }
 
     private bool TryApplyChange(
-        ref Group? group, CopyGroupOffsetsRequest.GroupChanges groupRequest, CopyGroupOffsetsRequest.OffsetChange change, ref long remainingBytes, in Step step)
+        ref Group? group,
+        CopyGroupOffsetsRequest.GroupChanges groupRequest,
+        CopyGroupOffsetsRequest.OffsetChange change,
+        ref long remainingBytes,
+        in Step step)
     {
         if (step.Cluster.FindTopic(change.TopicId) is not { } topic || topic.Find(change.PartitionIndex) is null)
         {
@@ -133,7 +145,8 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         }
 
         var next = CreateChangedOffset(former, change, topic.Id, step.WallTimeMs);
-        remainingBytes -= OffsetRecords.MaxBytesOfOffset(groupRequest.GroupId, topic.Name, next.Metadata) + OffsetRecords.MaxBytesOfSource;
+        remainingBytes -= OffsetRecords.MaxBytesOfOffset(groupRequest.GroupId, topic.Name, next.Metadata)
+            + OffsetRecords.MaxBytesOfSource;
         if (remainingBytes < 0)
         {
             return false;

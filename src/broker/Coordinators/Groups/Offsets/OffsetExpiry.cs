@@ -2,14 +2,20 @@ using Milena.Coordinators.Runtime;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>A deleted topic. With an id, only the offsets committed for that id are removed; without an id, all offsets under the name.</summary>
+/// <summary>
+/// A deleted topic. With an id, only the offsets committed for that id are removed; without an id, all offsets under
+/// the name.
+/// </summary>
 public readonly record struct DeletedTopic(string Name, Guid TopicId = default);
 
-/// <summary>Removes the offsets of groups that have been empty for long (KIP-211), and the offsets of deleted topics.</summary>
+/// <summary>
+/// Removes the offsets of groups that have been empty for long (KIP-211), and the offsets of deleted topics.
+/// </summary>
 internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 {
     /// <summary>
-    /// The records of a step must fit into one batch, so a step removes at most this many offsets. A timer without delay continues the work.
+    /// The records of a step must fit into one batch, so a step removes at most this many offsets. A timer without
+    /// delay continues the work.
     /// </summary>
     public const int MaxTombstonesPerStep = 1_000;
 
@@ -71,7 +77,9 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
     private static bool MatchesTopicId(in DeletedTopic topic, in CommittedOffset committed) =>
         topic.TopicId == Guid.Empty || committed.TopicId == Guid.Empty || committed.TopicId == topic.TopicId;
 
-    /// <summary>Offsets of open transactions: at their commit they would count for a new topic of the same name.</summary>
+    /// <summary>
+    /// Offsets of open transactions: at their commit they would count for a new topic of the same name.
+    /// </summary>
     private void PurgeTransactionalOffsets(ref int budget, in Step step)
     {
         foreach (var (groupId, name, partition, pending) in groups.InTransactions.GetLatestOffsets())
@@ -151,7 +159,8 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             return nowMs >= expiry;
         }
 
-        // Count from the later time: a topic without new records has an old last commit, which the group may still need.
+        // Count from the later time: a topic without new records has an old last commit, which the group may still
+        // need.
         var retentionStartMs = Math.Max(group.EmptySinceMs ?? 0, committed.CommitTimestampMs);
         return nowMs - retentionStartMs >= settings.OffsetsRetention.TotalMilliseconds;
     }

@@ -3,8 +3,8 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>
-/// Before version 8, OffsetFetch covers one group and has only topic names. The coordinator is always asked in the later form for several groups,
-/// because that form has a field for topic ids.
+/// Before version 8, OffsetFetch covers one group and has only topic names. The coordinator is always asked in the
+/// later form for several groups, because that form has a field for topic ids.
 /// </summary>
 public static class OffsetFetchForms
 {
@@ -19,7 +19,11 @@ public static class OffsetFetchForms
             {
                 GroupId = one.GroupId,
                 Topics = one.Topics?.ConvertAll(
-                    topic => new OffsetFetchRequest.OffsetFetchRequestTopics { Name = topic.Name, PartitionIndexes = topic.PartitionIndexes }),
+                    topic => new OffsetFetchRequest.OffsetFetchRequestTopics
+                    {
+                        Name = topic.Name,
+                        PartitionIndexes = topic.PartitionIndexes,
+                    }),
             },
         ],
         RequireStable = one.RequireStable,

@@ -5,10 +5,12 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>OffsetFetch, in the form of versions 8 to 10; <see cref="OffsetFetchForms"/> brings the earlier ones into it.</summary>
+/// <summary>
+/// OffsetFetch, in the form of versions 8 to 10; <see cref="OffsetFetchForms"/> brings the earlier ones into it.
+/// </summary>
 /// <remarks>
-/// A response leaves only when all earlier records are committed. <c>RequireStable</c> asks for more: a partition for which an open transaction
-/// has committed an offset gets UNSTABLE_OFFSET_COMMIT, upon which clients ask again.
+/// A response leaves only when all earlier records are committed. <c>RequireStable</c> asks for more: a partition for
+/// which an open transaction has committed an offset gets UNSTABLE_OFFSET_COMMIT, upon which clients ask again.
 /// </remarks>
 internal sealed class OffsetFetcher(GroupTable groups)
 {
@@ -24,7 +26,11 @@ internal sealed class OffsetFetcher(GroupTable groups)
             var error = group?.CheckFetch(groupRequest.MemberId, groupRequest.MemberEpoch) ?? ErrorCode.None;
             if (error != ErrorCode.None)
             {
-                response.Groups.Add(new OffsetFetchResponse.OffsetFetchResponseGroup { GroupId = groupRequest.GroupId, ErrorCode = error });
+                response.Groups.Add(new OffsetFetchResponse.OffsetFetchResponseGroup
+                {
+                    GroupId = groupRequest.GroupId,
+                    ErrorCode = error,
+                });
                 continue;
             }
 
@@ -37,7 +43,9 @@ internal sealed class OffsetFetcher(GroupTable groups)
             var groupResponse = new OffsetFetchResponse.OffsetFetchResponseGroup
             {
                 GroupId = groupRequest.GroupId,
-                Topics = groupRequest.Topics is null ? FetchAllOffsets(group) : groupRequest.Topics.ConvertAll(topic => FetchTopicOffsets(group, topic)),
+                Topics = groupRequest.Topics is null
+                    ? FetchAllOffsets(group)
+                    : groupRequest.Topics.ConvertAll(topic => FetchTopicOffsets(group, topic)),
             };
             if (request.RequireStable && groups.InTransactions.HasAny(groupRequest.GroupId))
             {
@@ -66,8 +74,8 @@ internal sealed class OffsetFetcher(GroupTable groups)
     }
 
     /// <summary>
-    /// All offsets of a group. A topic name appears once for each topic id that was committed under it; the caller knows which of these topics still
-    /// exists.
+    /// All offsets of a group. A topic name appears once for each topic id that was committed under it; the caller
+    /// knows which of these topics still exists.
     /// </summary>
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> FetchAllOffsets(Group? group)
     {
@@ -79,23 +87,26 @@ internal sealed class OffsetFetcher(GroupTable groups)
 
         foreach (var (name, partitions) in group.Offsets.Topics)
         {
-            topics.AddRange(partitions.GroupBy(partition => partition.Value.TopicId).Select(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
-            {
-                Name = name,
-                TopicId = topic.Key,
-                Partitions = [.. topic.Select(partition => CreateOffsetResult(partition.Key, partition.Value))],
-            }));
+            topics.AddRange(
+                partitions.GroupBy(partition => partition.Value.TopicId).Select(
+                    topic => new OffsetFetchResponse.OffsetFetchResponseTopics
+                    {
+                        Name = name,
+                        TopicId = topic.Key,
+                        Partitions = [.. topic.Select(partition => CreateOffsetResult(partition.Key, partition.Value))],
+                    }));
         }
 
         return topics;
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseTopics FetchTopicOffsets(Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic) => new()
-    {
-        Name = topic.Name,
-        TopicId = topic.TopicId,
-        Partitions = topic.PartitionIndexes.ConvertAll(partition => FetchOffset(group, topic, partition)),
-    };
+    private static OffsetFetchResponse.OffsetFetchResponseTopics FetchTopicOffsets(
+        Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic) => new()
+        {
+            Name = topic.Name,
+            TopicId = topic.TopicId,
+            Partitions = topic.PartitionIndexes.ConvertAll(partition => FetchOffset(group, topic, partition)),
+        };
 
     private static OffsetFetchResponse.OffsetFetchResponsePartitions FetchOffset(
         Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic, int partition)
@@ -114,20 +125,22 @@ internal sealed class OffsetFetcher(GroupTable groups)
     private static bool MatchesTopicId(in CommittedOffset committed, Guid topicId) =>
         committed.TopicId == Guid.Empty || topicId == Guid.Empty || committed.TopicId == topicId;
 
-    private static OffsetFetchResponse.OffsetFetchResponsePartitions CreateOffsetResult(int partition, in CommittedOffset committed) => new()
-    {
-        PartitionIndex = partition,
-        CommittedOffset = committed.Offset,
-        CommittedLeaderEpoch = committed.LeaderEpoch,
-        Metadata = committed.Metadata,
-    };
+    private static OffsetFetchResponse.OffsetFetchResponsePartitions CreateOffsetResult(
+        int partition, in CommittedOffset committed) => new()
+        {
+            PartitionIndex = partition,
+            CommittedOffset = committed.Offset,
+            CommittedLeaderEpoch = committed.LeaderEpoch,
+            Metadata = committed.Metadata,
+        };
 
-    private static OffsetFetchResponse.OffsetFetchResponsePartitions CreateNoOffsetResult(int partition, ErrorCode error = ErrorCode.None) => new()
-    {
-        PartitionIndex = partition,
-        CommittedOffset = NoOffset,
-        CommittedLeaderEpoch = NoLeaderEpoch,
-        Metadata = "",
-        ErrorCode = error,
-    };
+    private static OffsetFetchResponse.OffsetFetchResponsePartitions CreateNoOffsetResult(
+        int partition, ErrorCode error = ErrorCode.None) => new()
+        {
+            PartitionIndex = partition,
+            CommittedOffset = NoOffset,
+            CommittedLeaderEpoch = NoLeaderEpoch,
+            Metadata = "",
+            ErrorCode = error,
+        };
 }

@@ -3,7 +3,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Offsets;
 
-/// <summary>Committed offsets as records of <c>__consumer_offsets</c>, in Kafka's schemas, so that its tools can read them.</summary>
+/// <summary>
+/// Committed offsets as records of <c>__consumer_offsets</c>, in Kafka's schemas, so that its tools can read them.
+/// </summary>
 internal static class OffsetRecords
 {
     /// <summary>A committed offset.</summary>
@@ -18,7 +20,8 @@ internal static class OffsetRecords
     /// <summary>The only version that carries an expiry of its own.</summary>
     private const short ExpiringValueVersion = 1;
 
-    public static CoordinatorRecord OfOffset(string groupId, string topic, int partition, in CommittedOffset committed) => new(
+    public static CoordinatorRecord OfOffset(
+        string groupId, string topic, int partition, in CommittedOffset committed) => new(
         CreateOffsetKey(groupId, topic, partition),
         new OffsetCommitValue
         {
@@ -36,7 +39,9 @@ internal static class OffsetRecords
     public static CoordinatorRecord OffsetTombstone(string groupId, string topic, int partition) =>
         new(CreateOffsetKey(groupId, topic, partition), Value: null);
 
-    /// <summary>What a replay of the record gives: the version that carries an expiry drops the fields of later versions.</summary>
+    /// <summary>
+    /// What a replay of the record gives: the version that carries an expiry drops the fields of later versions.
+    /// </summary>
     public static CommittedOffset AsStored(in CommittedOffset committed)
     {
         if (committed.ExpireTimestampMs is null)
@@ -51,10 +56,13 @@ internal static class OffsetRecords
     public static long MaxBytesOfOffset(string groupId, string topic, string metadata) =>
         RecordSizes.Fixed + RecordSizes.OfText(groupId) + RecordSizes.OfText(topic) + RecordSizes.OfText(metadata);
 
-    /// <summary>What <see cref="CommittedOffset.SourceOffset"/> and <see cref="CommittedOffset.IsCopied"/> add to that.</summary>
+    /// <summary>
+    /// What <see cref="CommittedOffset.SourceOffset"/> and <see cref="CommittedOffset.IsCopied"/> add to that.
+    /// </summary>
     public const int MaxBytesOfSource = 16;
 
-    public static long MaxBytesOfTombstone(string groupId, string topic) => MaxBytesOfOffset(groupId, topic, metadata: "");
+    public static long MaxBytesOfTombstone(string groupId, string topic) =>
+        MaxBytesOfOffset(groupId, topic, metadata: "");
 
     public static CommittedOffset ToOffset(OffsetCommitValue value) => new(
         value.Offset,

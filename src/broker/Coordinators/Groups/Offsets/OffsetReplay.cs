@@ -45,7 +45,10 @@ internal sealed class OffsetReplay(GroupTable groups)
 
     /// <param name="committed">Null where the offset was removed.</param>
     private static bool TryReadOffset(
-        ReadOnlyMemory<byte> keyBody, byte[]? value, [NotNullWhen(true)] out OffsetCommitKey? key, out CommittedOffset? committed)
+        ReadOnlyMemory<byte> keyBody,
+        byte[]? value,
+        [NotNullWhen(true)] out OffsetCommitKey? key,
+        out CommittedOffset? committed)
     {
         committed = null;
         if (!OffsetCommitKey.TryRead(keyBody, 0, out key))

@@ -6,12 +6,17 @@ namespace Milena.Coordinators.Groups.Offsets;
 /// <param name="Offset">The next offset that the group will read.</param>
 /// <param name="LeaderEpoch">The epoch of the record before it, -1 where the client did not say.</param>
 /// <param name="CommitTimestampMs">UTC milliseconds since 1970, as is <paramref name="ExpireTimestampMs"/>.</param>
-/// <param name="ExpireTimestampMs">Null if the broker's retention applies. Only versions 2 to 4 can ask for a retention time.</param>
+/// <param name="ExpireTimestampMs">
+/// Null if the broker's retention applies. Only versions 2 to 4 can ask for a retention time.
+/// </param>
 /// <param name="TopicId">All zero where it was not known.</param>
 internal readonly record struct CommittedOffset(
     long Offset, int LeaderEpoch, string Metadata, long CommitTimestampMs, long? ExpireTimestampMs, Guid TopicId)
 {
-    /// <summary>The group's offset on the source of the topic's mirror when it was last read; -1 for none. Commits of clients keep it.</summary>
+    /// <summary>
+    /// The group's offset on the source of the topic's mirror when it was last read; -1 for none. Commits of clients
+    /// keep it.
+    /// </summary>
     public long SourceOffset { get; init; } = -1;
 
     /// <summary>Whether a mirror wrote the offset, and no client.</summary>
@@ -21,7 +26,8 @@ internal readonly record struct CommittedOffset(
 /// <summary>The offsets of one group, by topic and partition.</summary>
 internal sealed class StoredGroupOffsets
 {
-    private readonly SortedDictionary<string, SortedDictionary<int, CommittedOffset>> _topics = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, SortedDictionary<int, CommittedOffset>> _topics =
+        new(StringComparer.Ordinal);
 
     public bool IsEmpty => _topics.Count == 0;
 

@@ -4,15 +4,22 @@ using Milena.Model;
 namespace Milena.Coordinators.Groups.Offsets;
 
 /// <summary>
-/// Offsets that were committed in transactions which are still open: they count when the transaction is committed (KIP-98, KIP-447).
+/// Offsets that were committed in transactions which are still open: they count when the transaction is committed
+/// (KIP-98, KIP-447).
 /// </summary>
-/// <remarks>Of two commits for a partition the later one counts, in the order of the log, whichever transaction ends first.</remarks>
+/// <remarks>
+/// Of two commits for a partition the later one counts, in the order of the log, whichever transaction ends first.
+/// </remarks>
 internal sealed class TransactionalOffsets
 {
-    /// <summary>How long the epoch of a producer without an open transaction is remembered, as by the log itself.</summary>
+    /// <summary>
+    /// How long the epoch of a producer without an open transaction is remembered, as by the log itself.
+    /// </summary>
     private const long EpochLifetimeMs = 86_400_000;
 
-    /// <summary>From this transaction protocol version on, a marker has a later epoch than its transaction (KIP-890).</summary>
+    /// <summary>
+    /// From this transaction protocol version on, a marker has a later epoch than its transaction (KIP-890).
+    /// </summary>
     private const short FirstVersionWithEpochBump = 2;
 
     private readonly record struct Key(string Topic, int Partition);
@@ -30,17 +37,29 @@ internal sealed class TransactionalOffsets
     /// <summary>Whether a transaction is open that has committed offsets of the group.</summary>
     public bool HasAny(string groupId) => _pendingByGroup.ContainsKey(groupId);
 
-    /// <summary>Whether a transaction is open that has committed an offset for the partition: which offset holds is not certain yet.</summary>
+    /// <summary>
+    /// Whether a transaction is open that has committed an offset for the partition: which offset holds is not certain
+    /// yet.
+    /// </summary>
     public bool Has(string groupId, string topic, int partition) =>
         _pendingByGroup.TryGetValue(groupId, out var keys) && keys.ContainsKey(new(topic, partition));
 
     /// <summary>The partitions for which open transactions have committed offsets of the group.</summary>
     public IReadOnlyList<(string Topic, int Partition)> GetPendingPartitions(string groupId) =>
-        _pendingByGroup.TryGetValue(groupId, out var keys) ? [.. keys.Keys.Select(key => (key.Topic, key.Partition))] : [];
+        _pendingByGroup.TryGetValue(groupId, out var keys)
+            ? [.. keys.Keys.Select(key => (key.Topic, key.Partition))]
+            : [];
 
-    /// <summary>For each group and partition, the offset that an open transaction has committed last. The group may not exist yet.</summary>
+    /// <summary>
+    /// For each group and partition, the offset that an open transaction has committed last. The group may not exist
+    /// yet.
+    /// </summary>
     public List<(string Group, string Topic, int Partition, CommittedOffset Offset)> GetLatestOffsets() =>
-        [.. _pendingByGroup.SelectMany(group => group.Value.Select(pair => (group.Key, pair.Key.Topic, pair.Key.Partition, pair.Value[^1].Offset)))];
+        [
+            .. _pendingByGroup.SelectMany(
+                group =>
+                    group.Value.Select(pair => (group.Key, pair.Key.Topic, pair.Key.Partition, pair.Value[^1].Offset))),
+        ];
 
     /// <summary>Whether a producer may write: the log would refuse what comes from an earlier epoch.</summary>
     public ErrorCode CheckProducerEpoch(TransactionalProducer producer)
@@ -63,7 +82,9 @@ internal sealed class TransactionalOffsets
             return ErrorCode.InvalidProducerEpoch;
         }
 
-        if (version >= FirstVersionWithEpochBump && producer.Epoch == known.Epoch && _pendingKeysByProducer.ContainsKey(producer.Id))
+        if (version >= FirstVersionWithEpochBump
+            && producer.Epoch == known.Epoch
+            && _pendingKeysByProducer.ContainsKey(producer.Id))
         {
             // The open transaction is already the next one, so this marker is a late duplicate.
             return ErrorCode.InvalidProducerEpoch;
@@ -72,7 +93,8 @@ internal sealed class TransactionalOffsets
         return coordinatorEpoch < known.CoordinatorEpoch ? ErrorCode.TransactionCoordinatorFenced : ErrorCode.None;
     }
 
-    public void Set(TransactionalProducer producer, string groupId, string topic, int partition, in CommittedOffset offset)
+    public void Set(
+        TransactionalProducer producer, string groupId, string topic, int partition, in CommittedOffset offset)
     {
         UpdateProducer(producer, null, offset.CommitTimestampMs);
         var key = new Key(topic, partition);
@@ -99,7 +121,10 @@ internal sealed class TransactionalOffsets
         producerKeys.Add((groupId, key));
     }
 
-    /// <summary>Discards a partition's pending offsets, because an offset was committed or removed after them, outside of a transaction.</summary>
+    /// <summary>
+    /// Discards a partition's pending offsets, because an offset was committed or removed after them, outside of a
+    /// transaction.
+    /// </summary>
     public void Supersede(string groupId, string topic, int partition)
     {
         var key = new Key(topic, partition);
@@ -111,7 +136,11 @@ internal sealed class TransactionalOffsets
 
     /// <summary>A transaction has ended.</summary>
     /// <param name="commit">Receives each offset that now takes effect; null if the transaction was aborted.</param>
-    public void End(TransactionalProducer producer, int coordinatorEpoch, long nowMs, Action<string, string, int, CommittedOffset>? commit)
+    public void End(
+        TransactionalProducer producer,
+        int coordinatorEpoch,
+        long nowMs,
+        Action<string, string, int, CommittedOffset>? commit)
     {
         UpdateProducer(producer, coordinatorEpoch, nowMs);
         if (!_pendingKeysByProducer.TryGetValue(producer.Id, out var producerKeys))

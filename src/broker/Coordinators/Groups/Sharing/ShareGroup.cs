@@ -6,7 +6,14 @@ namespace Milena.Coordinators.Groups.Sharing;
 
 /// <summary>A member of a share group.</summary>
 internal sealed record ShareMember(
-    string Id, string ClientId, string ClientHost, string? Rack, IReadOnlyList<string> Topics, int Epoch, int PreviousEpoch, PartitionSet Share)
+    string Id,
+    string ClientId,
+    string ClientHost,
+    string? Rack,
+    IReadOnlyList<string> Topics,
+    int Epoch,
+    int PreviousEpoch,
+    PartitionSet Share)
     : AssignedMember(Id, ClientId, ClientHost, Rack, Topics, Epoch, PreviousEpoch, Share)
 {
     public static ShareMember CreatePlaceholder(string id) =>
@@ -17,9 +24,12 @@ internal sealed record ShareMember(
         ClientId == other.ClientId && ClientHost == other.ClientHost && Rack == other.Rack && HasSameTopics(other);
 }
 
-/// <summary>A share group (KIP-932): several members may have one partition, and each record of it goes to one of them.</summary>
+/// <summary>
+/// A share group (KIP-932): several members may have one partition, and each record of it goes to one of them.
+/// </summary>
 /// <remarks>
-/// Members get a partition only after its state exists (<see cref="Initialized"/>), because the partition's leader starts from that state.
+/// Members get a partition only after its state exists (<see cref="Initialized"/>), because the partition's leader
+/// starts from that state.
 /// </remarks>
 internal sealed class ShareGroup : AssignedGroup<ShareMember>
 {
@@ -43,7 +53,8 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
     public override GroupState State => Members.Count == 0 ? GroupState.Empty : GroupState.Stable;
 
     /// <summary>
-    /// Keeps an empty group from expiring while it has share states. Its progress is stored in those states, and must survive a time without members.
+    /// Keeps an empty group from expiring while it has share states. Its progress is stored in those states, and must
+    /// survive a time without members.
     /// </summary>
     public override bool IsAwaited => Initialized.Count + Initializing.Count > 0;
 
@@ -51,15 +62,18 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
     public PartitionSet Initialized { get; set; } = PartitionSet.Empty;
 
     /// <summary>
-    /// Partitions whose state was created before this coordinator loaded the group, and must be checked. The states are in another log, so a power
-    /// failure may have lost a state that the group's log lists. Members would then never get records of that partition.
+    /// Partitions whose state was created before this coordinator loaded the group, and must be checked. The states are
+    /// in another log, so a power failure may have lost a state that the group's log lists. Members would then never
+    /// get records of that partition.
     /// </summary>
     public PartitionSet Unchecked { get; set; } = PartitionSet.Empty;
 
     /// <summary>Partitions whose state is being made.</summary>
     public PartitionSet Initializing { get; set; } = PartitionSet.Empty;
 
-    /// <summary>Topics whose states are being deleted, because an administrator wants the group to start them again.</summary>
+    /// <summary>
+    /// Topics whose states are being deleted, because an administrator wants the group to start them again.
+    /// </summary>
     public IReadOnlyList<Guid> Deleting { get; set; } = [];
 
     public override ErrorCode CheckCommit(OffsetCommitRequest request, short version) => ErrorCode.GroupIdNotFound;
@@ -77,19 +91,24 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
         return !_work.IsBusy(Id);
     }
 
-    /// <summary>Starts deleting the states of some partitions. The appended record lets the next coordinator continue the deletion.</summary>
+    /// <summary>
+    /// Starts deleting the states of some partitions. The appended record lets the next coordinator continue the
+    /// deletion.
+    /// </summary>
     public ShareStateCall DeleteStates(PartitionSet partitions, in Step step)
     {
         Deleting = [.. partitions.ByTopic.Select(topic => topic.Topic)];
         Initialized = Initialized.Except(partitions);
         Initializing = PartitionSet.Empty;
         step.Effects.Append(ShareGroupRecords.OfStates(this, step.Cluster));
-        return new ShareStateCall(Id, ShareStateAction.Delete, Epoch, [.. partitions.Select(partition => (partition, 0L))]);
+        return new ShareStateCall(
+            Id, ShareStateAction.Delete, Epoch, [.. partitions.Select(partition => (partition, 0L))]);
     }
 
     public override void Remove(in Step step) => ShareGroupRecords.Delete(this, step.Effects);
 
     public override GroupSnapshot Snapshot() => CreateSnapshot(
-        member => $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={GetTarget(member.Id)}",
+        member =>
+            $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={GetTarget(member.Id)}",
         $"states of {Initialized}, being made {Initializing}, deleted {string.Join(',', Deleting)}");
 }

@@ -14,7 +14,11 @@ internal static class ShareGroupRecords
 
     public static CoordinatorRecord OfAssignment(ShareGroup group) => new(
         new ShareGroupTargetAssignmentMetadataKey { GroupId = group.Id },
-        new ShareGroupTargetAssignmentMetadataValue { AssignmentEpoch = group.AssignmentEpoch, AssignmentTimestamp = group.AssignedAtMs });
+        new ShareGroupTargetAssignmentMetadataValue
+        {
+            AssignmentEpoch = group.AssignmentEpoch,
+            AssignmentTimestamp = group.AssignedAtMs,
+        });
 
     public static CoordinatorRecord OfTarget(string groupId, string memberId, PartitionSet? target)
     {
@@ -49,11 +53,12 @@ internal static class ShareGroupRecords
         {
             MemberEpoch = member.Epoch,
             PreviousMemberEpoch = member.PreviousEpoch,
-            AssignedPartitions = [.. member.Share.ByTopic.Select(topic => new ShareGroupCurrentMemberAssignmentValue.TopicPartitions
-            {
-                TopicId = topic.Topic,
-                Partitions = topic.Partitions
-            })],
+            AssignedPartitions = [.. member.Share.ByTopic.Select(
+                topic => new ShareGroupCurrentMemberAssignmentValue.TopicPartitions
+                {
+                    TopicId = topic.Topic,
+                    Partitions = topic.Partitions
+                })],
         });
 
     /// <summary>The record of the partitions whose states exist, are being created or are being deleted.</summary>
@@ -86,7 +91,8 @@ internal static class ShareGroupRecords
     /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
-        effects.Append(new(new ShareGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, Value: null));
+        effects.Append(
+            new(new ShareGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId }, Value: null));
         effects.Append(OfTarget(groupId, memberId, null));
         effects.Append(new(new ShareGroupMemberMetadataKey { GroupId = groupId, MemberId = memberId }, Value: null));
     }

@@ -49,7 +49,8 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
         group.TopicsHash = recorded.MetadataHash;
     }
 
-    private static void ApplyMember(ShareGroup group, ShareGroupMemberMetadataKey key, ShareGroupMemberMetadataValue? recorded)
+    private static void ApplyMember(
+        ShareGroup group, ShareGroupMemberMetadataKey key, ShareGroupMemberMetadataValue? recorded)
     {
         if (recorded is null)
         {
@@ -71,7 +72,8 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
         });
     }
 
-    private static void ApplyCurrentAssignment(ShareGroup group, ShareGroupCurrentMemberAssignmentKey key, ShareGroupCurrentMemberAssignmentValue? recorded)
+    private static void ApplyCurrentAssignment(
+        ShareGroup group, ShareGroupCurrentMemberAssignmentKey key, ShareGroupCurrentMemberAssignmentValue? recorded)
     {
         if (!group.TryGetMember(key.MemberId, out var member))
         {
@@ -87,14 +89,18 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
         {
             Epoch = recorded?.MemberEpoch ?? 0,
             PreviousEpoch = recorded?.PreviousMemberEpoch ?? 0,
-            Share = PartitionSet.Of(recorded?.AssignedPartitions ?? [], topic => topic.TopicId, topic => topic.Partitions),
+            Share = PartitionSet.Of(
+                recorded?.AssignedPartitions ?? [], topic => topic.TopicId, topic => topic.Partitions),
         });
     }
 
-    private static void ApplyStates(ShareGroup group, ShareGroupStatePartitionMetadataKey key, ShareGroupStatePartitionMetadataValue? recorded)
+    private static void ApplyStates(
+        ShareGroup group, ShareGroupStatePartitionMetadataKey key, ShareGroupStatePartitionMetadataValue? recorded)
     {
-        group.Initialized = PartitionSet.Of(recorded?.InitializedTopics ?? [], topic => topic.TopicId, topic => topic.Partitions);
-        group.Initializing = PartitionSet.Of(recorded?.InitializingTopics ?? [], topic => topic.TopicId, topic => topic.Partitions);
+        group.Initialized = PartitionSet.Of(
+            recorded?.InitializedTopics ?? [], topic => topic.TopicId, topic => topic.Partitions);
+        group.Initializing = PartitionSet.Of(
+            recorded?.InitializingTopics ?? [], topic => topic.TopicId, topic => topic.Partitions);
         group.Deleting = recorded is null ? [] : [.. recorded.DeletingTopics.Select(topic => topic.TopicId)];
     }
 }

@@ -6,7 +6,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Sharing;
 
-/// <summary>ShareGroupHeartbeat, version 1: members use it to join, subscribe, receive their partitions and leave.</summary>
+/// <summary>
+/// ShareGroupHeartbeat, version 1: members use it to join, subscribe, receive their partitions and leave.
+/// </summary>
 internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTable groups, ShareWork work)
 {
     /// <summary>A member has been silent for too long.</summary>
@@ -27,7 +29,11 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         var error = ProcessRequest(envelope, request, response, step);
         if (error is { } rejected)
         {
-            response = new ShareGroupHeartbeatResponse { ErrorCode = rejected.Error, ErrorMessage = ErrorText.Clip(rejected.Message) };
+            response = new ShareGroupHeartbeatResponse
+            {
+                ErrorCode = rejected.Error,
+                ErrorMessage = ErrorText.Clip(rejected.Message),
+            };
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
@@ -52,7 +58,9 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             return false;
         }
 
-        if (_sessions.TryExpire(timer, step) && groups.TryGet(timer.Owner, out ShareGroup? group) && group.TryGetMember(timer.Member, out var member))
+        if (_sessions.TryExpire(timer, step)
+            && groups.TryGet(timer.Owner, out ShareGroup? group)
+            && group.TryGetMember(timer.Member, out var member))
         {
             RemoveMember(group, member, step);
         }
@@ -113,7 +121,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return hasOverlongName ? $"No name may have more than {Names.MaxBytes} bytes." : null;
     }
 
-    private GroupError? HandleLeave(ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response, in Step step)
+    private GroupError? HandleLeave(
+        ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response, in Step step)
     {
         if (FindMember(request, out var group, out var member) is { } error)
         {
@@ -126,7 +135,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return null;
     }
 
-    private GroupError? HandleHeartbeat(in CoordinatorRequest envelope, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response,
+    private GroupError? HandleHeartbeat(
+        in CoordinatorRequest envelope, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response,
         in Step step)
     {
         if (AdmitOrFindMember(request, out var group, out var former) is { } error)
@@ -139,14 +149,17 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             ClientId = envelope.ClientId,
             ClientHost = envelope.ClientHost,
             Rack = request.RackId ?? former.Rack,
-            Topics = request.SubscribedTopicNames is { } names ? [.. names.Distinct().Order(StringComparer.Ordinal)] : former.Topics,
+            Topics = request.SubscribedTopicNames is { } names
+                ? [.. names.Distinct().Order(StringComparer.Ordinal)]
+                : former.Topics,
         };
         groups.Set(group);
         UpdateSubscription(group, member, step);
         InitializeStates(group, step);
         if (member.Epoch == group.Epoch && !member.Share.Equals(GetInitializedTarget(group, member)))
         {
-            // Members confirm an assignment only by their epoch, so partitions whose states have just been created need a new one.
+            // Members confirm an assignment only by their epoch, so partitions whose states have just been created need
+            // a new one.
             BumpEpochIfChanged(group, isChanged: true, step);
         }
 
@@ -161,15 +174,18 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         response.MemberEpoch = member.Epoch;
         response.HeartbeatIntervalMs = (int)GetHeartbeatInterval(envelope, group, member, step).TotalMilliseconds;
         // A member that sends its subscription again, or its previous epoch, has missed a response.
-        if (request.SubscribedTopicNames is not null || request.MemberEpoch != former.Epoch || !member.Share.Equals(former.Share))
+        if (request.SubscribedTopicNames is not null
+            || request.MemberEpoch != former.Epoch
+            || !member.Share.Equals(former.Share))
         {
             response.Assignment = new ShareGroupHeartbeatResponse.AssignmentStruct
             {
-                TopicPartitions = [.. member.Share.ByTopic.Select(topic => new ShareGroupHeartbeatResponse.TopicPartitionsStruct
-                {
-                    TopicId = topic.Topic,
-                    Partitions = topic.Partitions
-                })],
+                TopicPartitions = [.. member.Share.ByTopic.Select(
+                    topic => new ShareGroupHeartbeatResponse.TopicPartitionsStruct
+                    {
+                        TopicId = topic.Topic,
+                        Partitions = topic.Partitions
+                    })],
             };
         }
 
@@ -241,7 +257,9 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return null;
     }
 
-    /// <summary>Also accepts the previous epoch: a member that repeats its last request has not learned its new epoch yet.</summary>
+    /// <summary>
+    /// Also accepts the previous epoch: a member that repeats its last request has not learned its new epoch yet.
+    /// </summary>
     private static GroupError? CheckEpoch(ShareMember member, int epoch)
     {
         if (epoch == member.Epoch || epoch == member.PreviousEpoch)
@@ -276,7 +294,9 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         }
     }
 
-    /// <summary>Asks the share coordinators to create the states of partitions that the group has not consumed yet.</summary>
+    /// <summary>
+    /// Asks the share coordinators to create the states of partitions that the group has not consumed yet.
+    /// </summary>
     private void InitializeStates(ShareGroup group, in Step step)
     {
         if (work.IsBusy(group.Id))
@@ -300,17 +320,22 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         }
         else if (group.Unchecked.Count > 0)
         {
-            var unverified = group.Unchecked.Intersect(group.Initialized).Where(partition => cluster.FindTopic(partition.Topic) is not null);
+            var unverified = group.Unchecked.Intersect(group.Initialized)
+                .Where(partition => cluster.FindTopic(partition.Topic) is not null);
             group.Unchecked = PartitionSet.Empty;
-            work.StartCall(new ShareStateCall(group.Id, ShareStateAction.Restore, group.Epoch, [.. unverified.Select(id => (id, -1L))]), step);
+            work.StartCall(
+                new ShareStateCall(
+                    group.Id, ShareStateAction.Restore, group.Epoch, [.. unverified.Select(id => (id, -1L))]),
+                step);
         }
     }
 
     /// <summary>
-    /// A partition that is added to a topic that the group already consumes starts at offset 0, because producers may write to it before a consumer
-    /// reads. For other partitions (-1), the group's settings decide.
+    /// A partition that is added to a topic that the group already consumes starts at offset 0, because producers may
+    /// write to it before a consumer reads. For other partitions (-1), the group's settings decide.
     /// </summary>
-    private static long GetStartOffset(ShareGroup group, PartitionId partition) => group.Initialized.Any(id => id.Topic == partition.Topic) ? 0 : -1;
+    private static long GetStartOffset(ShareGroup group, PartitionId partition) =>
+        group.Initialized.Any(id => id.Topic == partition.Topic) ? 0 : -1;
 
     private bool HasAssignmentIntervalElapsed(ShareGroup group, in Step step)
     {
@@ -347,7 +372,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     }
 
     /// <summary>The member's target partitions whose states exist.</summary>
-    private static PartitionSet GetInitializedTarget(ShareGroup group, ShareMember member) => group.GetTarget(member.Id).Intersect(group.Initialized);
+    private static PartitionSet GetInitializedTarget(ShareGroup group, ShareMember member) =>
+        group.GetTarget(member.Id).Intersect(group.Initialized);
 
     /// <summary>Moves a member to the epoch of the assignment. Share groups need no revocation first.</summary>
     private static ShareMember ReconcileMember(ShareGroup group, ShareMember member, in Step step)
@@ -357,7 +383,12 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             return member;
         }
 
-        var reconciled = member with { Epoch = group.AssignmentEpoch, PreviousEpoch = member.Epoch, Share = GetInitializedTarget(group, member) };
+        var reconciled = member with
+        {
+            Epoch = group.AssignmentEpoch,
+            PreviousEpoch = member.Epoch,
+            Share = GetInitializedTarget(group, member),
+        };
         step.Effects.Append(ShareGroupRecords.OfCurrentAssignment(group.Id, reconciled));
         group.Set(reconciled);
         return reconciled;
@@ -375,7 +406,8 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         BumpEpochIfChanged(group, isChanged: true, step);
     }
 
-    private TimeSpan GetHeartbeatInterval(in CoordinatorRequest envelope, ShareGroup group, ShareMember member, in Step step)
+    private TimeSpan GetHeartbeatInterval(
+        in CoordinatorRequest envelope, ShareGroup group, ShareMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isSettled = group.Epoch == group.AssignmentEpoch

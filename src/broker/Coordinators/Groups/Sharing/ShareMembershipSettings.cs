@@ -13,15 +13,25 @@ public sealed record ShareMembershipSettings : EpochGroupSettings
     {
         BrokerId = settings.NodeId,
         SessionTimeout = BoundedSetting.From(
-            settings, "group.share.session.timeout.ms", "group.share.min.session.timeout.ms", "group.share.max.session.timeout.ms"),
+            settings,
+            "group.share.session.timeout.ms",
+            "group.share.min.session.timeout.ms",
+            "group.share.max.session.timeout.ms"),
         HeartbeatInterval = BoundedSetting.From(
-            settings, "group.share.heartbeat.interval.ms", "group.share.min.heartbeat.interval.ms", "group.share.max.heartbeat.interval.ms"),
+            settings,
+            "group.share.heartbeat.interval.ms",
+            "group.share.min.heartbeat.interval.ms",
+            "group.share.max.heartbeat.interval.ms"),
         AssignmentInterval = BoundedSetting.From(
-            settings, "group.share.assignment.interval.ms", "group.share.min.assignment.interval.ms", "group.share.max.assignment.interval.ms"),
+            settings,
+            "group.share.assignment.interval.ms",
+            "group.share.min.assignment.interval.ms",
+            "group.share.max.assignment.interval.ms"),
         MaxSize = settings.GetInt("group.share.max.size"),
     };
 
-    public TimeSpan SessionTimeoutOf(string groupId, MetadataImage cluster) => SessionTimeout.TimeOf("share.session.timeout.ms", groupId, cluster);
+    public TimeSpan SessionTimeoutOf(string groupId, MetadataImage cluster) =>
+        SessionTimeout.TimeOf("share.session.timeout.ms", groupId, cluster);
 
     public TimeSpan HeartbeatIntervalOf(string groupId, MetadataImage cluster) =>
         HeartbeatInterval.TimeOf("share.heartbeat.interval.ms", groupId, cluster);

@@ -7,12 +7,16 @@ using Milena.Wire;
 
 namespace Milena.Coordinators.Groups.Sharing;
 
-/// <summary>ShareGroupDescribe, and what administrators do to the offsets of share groups: keys 77 and 90 to 92.</summary>
+/// <summary>
+/// ShareGroupDescribe, and what administrators do to the offsets of share groups: keys 77 and 90 to 92.
+/// </summary>
 internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 {
     private const string BusyMessage = "Another change of the group is under way.";
 
-    /// <remarks>The caller fills in the authorized operations, and hides the topics that the principal may not see.</remarks>
+    /// <remarks>
+    /// The caller fills in the authorized operations, and hides the topics that the principal may not see.
+    /// </remarks>
     public void Handle(in CoordinatorRequest envelope, ShareGroupDescribeRequest request, in Step step)
     {
         var response = new ShareGroupDescribeResponse();
@@ -35,7 +39,9 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    /// <summary>Lists the partitions for which a group has offsets. The caller gets the offsets from the share coordinators.</summary>
+    /// <summary>
+    /// Lists the partitions for which a group has offsets. The caller gets the offsets from the share coordinators.
+    /// </summary>
     public void Handle(in CoordinatorRequest envelope, DescribeShareGroupOffsetsRequest request, in Step step)
     {
         var cluster = step.Cluster;
@@ -63,7 +69,8 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         // load the new state.
         var isForcedCutover = offsets.Count > 0 && offsets.TrueForAll(
             offset => cluster.Mirrors.Find(offset.Partition.Topic) is { State: MirrorState.Sealing, IsForced: true });
-        if (FindGroupForChange(request.GroupId, out var group, mayHaveMembers: isForcedCutover) is { Error: not ErrorCode.None } rejection)
+        if (FindGroupForChange(request.GroupId, out var group, mayHaveMembers: isForcedCutover)
+            is { Error: not ErrorCode.None } rejection)
         {
             step.Effects.Reply(envelope.ReplyTo,
                 new AlterShareGroupOffsetsResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message });
@@ -98,9 +105,11 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         }
 
         var cluster = step.Cluster;
-        var topics = request.Topics.ConvertAll(topic => (Name: topic.TopicName, Id: cluster.FindTopic(topic.TopicName)?.Id ?? Guid.Empty));
+        var topics = request.Topics.ConvertAll(
+            topic => (Name: topic.TopicName, Id: cluster.FindTopic(topic.TopicName)?.Id ?? Guid.Empty));
         var topicIds = topics.Select(topic => topic.Id).ToHashSet();
-        var partitions = group.Initialized.Union(group.Initializing).Where(partition => topicIds.Contains(partition.Topic));
+        var partitions = group.Initialized.Union(group.Initializing)
+            .Where(partition => topicIds.Contains(partition.Topic));
         var call = group.DeleteStates(partitions, step);
         work.Begin(call, envelope.ReplyTo, CreateResponse, step);
 
@@ -165,7 +174,8 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         if (group is null && call.Action != ShareStateAction.Delete)
         {
             // The group was deleted meanwhile, and did not know of these states.
-            work.StartCall(new ShareStateCall(call.GroupId, ShareStateAction.Delete, call.StateEpoch, call.Partitions), step);
+            work.StartCall(
+                new ShareStateCall(call.GroupId, ShareStateAction.Delete, call.StateEpoch, call.Partitions), step);
         }
     }
 
@@ -176,7 +186,9 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         {
             var cluster = step.Cluster;
             var partitions = group.Deleting.Select(cluster.FindTopic).OfType<TopicImage>()
-                .SelectMany(topic => Enumerable.Range(0, topic.Partitions.Length).Select(partition => (new PartitionId(topic.Id, partition), 0L)));
+                .SelectMany(
+                    topic => Enumerable.Range(0, topic.Partitions.Length)
+                        .Select(partition => (new PartitionId(topic.Id, partition), 0L)));
             work.StartCall(new ShareStateCall(group.Id, ShareStateAction.Delete, group.Epoch, [.. partitions]), step);
         }
     }
@@ -231,7 +243,8 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     }
 
     /// <param name="group">Set where there is no rejection.</param>
-    private (ErrorCode Error, string? Message) FindGroupForChange(string groupId, out ShareGroup group, bool mayHaveMembers = false)
+    private (ErrorCode Error, string? Message) FindGroupForChange(
+        string groupId, out ShareGroup group, bool mayHaveMembers = false)
     {
         if (!groups.TryGet(groupId, out group!))
         {
@@ -240,7 +253,8 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 
         if (group.Members.Count > 0 && !mayHaveMembers)
         {
-            return (ErrorCode.NonEmptyGroup, "The share group has members. Its offsets can be changed when they have left.");
+            return (ErrorCode.NonEmptyGroup,
+                "The share group has members. Its offsets can be changed when they have left.");
         }
 
         if (work.IsBusy(groupId))
@@ -251,34 +265,36 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         return (ErrorCode.None, null);
     }
 
-    private static ShareGroupDescribeResponse.DescribedGroup DescribeGroup(ShareGroup group, MetadataImage cluster) => new()
-    {
-        GroupId = group.Id,
-        GroupState = group.State.ToString(),
-        GroupEpoch = group.Epoch,
-        AssignmentEpoch = group.AssignmentEpoch,
-        AssignorName = ShareHeartbeats.AssignorName,
-        Members = [.. group.Members.Select(member => new ShareGroupDescribeResponse.Member
+    private static ShareGroupDescribeResponse.DescribedGroup DescribeGroup(ShareGroup group, MetadataImage cluster) =>
+        new()
         {
-            MemberId = member.Id,
-            RackId = member.Rack,
-            MemberEpoch = member.Epoch,
-            ClientId = member.ClientId,
-            ClientHost = member.ClientHost,
-            SubscribedTopicNames = [.. member.Topics],
-            Assignment = new()
+            GroupId = group.Id,
+            GroupState = group.State.ToString(),
+            GroupEpoch = group.Epoch,
+            AssignmentEpoch = group.AssignmentEpoch,
+            AssignorName = ShareHeartbeats.AssignorName,
+            Members = [.. group.Members.Select(member => new ShareGroupDescribeResponse.Member
             {
-                // Topics that were deleted meanwhile have no name, and are left out.
-                TopicPartitions = [.. member.Share.ByTopic.Where(topic => cluster.FindTopic(topic.Topic) is not null)
-                    .Select(topic => new ShareGroupDescribeResponse.TopicPartitionsStruct
-                    {
-                        TopicId = topic.Topic,
-                        TopicName = cluster.FindTopic(topic.Topic)!.Name,
-                        Partitions = topic.Partitions,
-                    })],
-            },
-        })],
-    };
+                MemberId = member.Id,
+                RackId = member.Rack,
+                MemberEpoch = member.Epoch,
+                ClientId = member.ClientId,
+                ClientHost = member.ClientHost,
+                SubscribedTopicNames = [.. member.Topics],
+                Assignment = new()
+                {
+                    // Topics that were deleted meanwhile have no name, and are left out.
+                    TopicPartitions = [.. member.Share.ByTopic.Where(
+                        topic => cluster.FindTopic(topic.Topic) is not null)
+                        .Select(topic => new ShareGroupDescribeResponse.TopicPartitionsStruct
+                        {
+                            TopicId = topic.Topic,
+                            TopicName = cluster.FindTopic(topic.Topic)!.Name,
+                            Partitions = topic.Partitions,
+                        })],
+                },
+            })],
+        };
 
     private DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup DescribeGroupPartitions(
         DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup request, MetadataImage cluster)
@@ -299,7 +315,10 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             };
         }
 
-        var response = new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup { GroupId = group.Id };
+        var response = new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup
+        {
+            GroupId = group.Id,
+        };
         if (request.Topics is not null)
         {
             foreach (var topic in request.Topics)

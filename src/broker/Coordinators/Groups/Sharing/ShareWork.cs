@@ -11,7 +11,9 @@ internal enum ShareStateAction
     /// <summary>Makes the state of a partition that the group is about to consume, unless there is one.</summary>
     Begin,
 
-    /// <summary>Creates a state again that existed before and is missing. The group's settings decide its start offset.</summary>
+    /// <summary>
+    /// Creates a state again that existed before and is missing. The group's settings decide its start offset.
+    /// </summary>
     Restore,
 
     /// <summary>Resets a state to a given start offset.</summary>
@@ -23,7 +25,10 @@ internal enum ShareStateAction
 /// <summary>A call from a group coordinator to the share coordinators.</summary>
 /// <param name="stateEpoch">Must be later than the epoch of any existing state.</param>
 internal sealed class ShareStateCall(
-    string groupId, ShareStateAction action, int stateEpoch, IReadOnlyList<(PartitionId Partition, long StartOffset)> partitions)
+    string groupId,
+    ShareStateAction action,
+    int stateEpoch,
+    IReadOnlyList<(PartitionId Partition, long StartOffset)> partitions)
 {
     public string GroupId => groupId;
 
@@ -40,7 +45,8 @@ internal sealed class ShareStateCall(
 }
 
 /// <summary>
-/// The running calls of one group coordinator to the share coordinators, at most one per group, and the clients that wait for them.
+/// The running calls of one group coordinator to the share coordinators, at most one per group, and the clients that
+/// wait for them.
 /// </summary>
 internal sealed class ShareWork
 {
@@ -55,7 +61,9 @@ internal sealed class ShareWork
         step.Effects.Calls.Add(call);
     }
 
-    /// <param name="response">Builds the response. Its argument is null when the call has finished, or the error to report instead.</param>
+    /// <param name="response">
+    /// Builds the response. Its argument is null when the call has finished, or the error to report instead.
+    /// </param>
     public void Begin(ShareStateCall call, object replyTo, Func<ErrorCode?, IResponseMessage> response, in Step step)
     {
         StartCall(call, step);
@@ -82,7 +90,9 @@ internal sealed class ShareWork
     }
 }
 
-/// <summary>Sends the calls of share group coordinators to the share coordinators, which may be on any broker.</summary>
+/// <summary>
+/// Sends the calls of share group coordinators to the share coordinators, which may be on any broker.
+/// </summary>
 public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICoordinatorCalls
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(20);
@@ -96,7 +106,8 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
         var stateCall = (ShareStateCall)call;
         var tasks = stateCall.Partitions.Select(async entry =>
         {
-            var error = await RunForPartitionAsync(stateCall, entry.Partition, entry.StartOffset, dropped).ConfigureAwait(false);
+            var error = await RunForPartitionAsync(stateCall, entry.Partition, entry.StartOffset, dropped)
+                .ConfigureAwait(false);
             return (entry.Partition, Error: error);
         });
         var results = await Task.WhenAll(tasks).ConfigureAwait(false);
@@ -184,7 +195,10 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
     }
 
     private async Task<ErrorCode> SendWithRetriesAsync<TResponse>(
-        SharePartitionId id, IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> getError, CancellationToken cancellation)
+        SharePartitionId id,
+        IRequestMessage<TResponse> request,
+        Func<TResponse, ErrorCode> getError,
+        CancellationToken cancellation)
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();

@@ -5,8 +5,8 @@ namespace Milena.Coordinators.Groups.Streams;
 
 /// <summary>Which instance has the state of which partitions, for interactive queries.</summary>
 /// <param name="Epoch">
-/// Members send it back, and get the list only if it differs. It is a hash of the list, 0 for an empty one: a counter would start again with the
-/// next coordinator, and could meet the number that a member has from the former.
+/// Members send it back, and get the list only if it differs. It is a hash of the list, 0 for an empty one: a counter
+/// would start again with the next coordinator, and could meet the number that a member has from the former.
 /// </param>
 internal sealed record Endpoints(int Epoch, List<StreamsGroupHeartbeatResponse.EndpointToPartitions> Partitions)
 {
@@ -44,7 +44,9 @@ internal sealed record Endpoints(int Epoch, List<StreamsGroupHeartbeatResponse.E
         var existingInputs = inputs.Where(input => input.Partition < plan.GetExistingPartitionCount(input.Topic));
         return existingInputs
             .GroupBy(input => input.Topic, input => input.Partition, StringComparer.Ordinal)
-            .Select(topic => new StreamsGroupHeartbeatResponse.TopicPartition { Topic = topic.Key, Partitions = [.. topic] })
+            .Select(
+                topic =>
+                    new StreamsGroupHeartbeatResponse.TopicPartition { Topic = topic.Key, Partitions = [.. topic] })
             .ToList();
     }
 }

@@ -4,23 +4,31 @@ namespace Milena.Coordinators.Groups.Streams;
 /// <param name="Current">The member's tasks in the last target assignment.</param>
 internal sealed record TaskRunner(string Id, string ProcessId, TaskSet Current);
 
-/// <summary>Divides tasks evenly, and leaves them where their state is. Without state of its own: the same input gives the same result.</summary>
+/// <summary>
+/// Divides tasks evenly, and leaves them where their state is. Without state of its own: the same input gives the same
+/// result.
+/// </summary>
 /// <remarks>
-/// State belongs to a process, so tasks are first divided among processes, by their numbers of threads, and then among the threads of each.
-/// A process never gets two copies of one task.
+/// State belongs to a process, so tasks are first divided among processes, by their numbers of threads, and then among
+/// the threads of each. A process never gets two copies of one task.
 /// </remarks>
 internal static class StickyTaskAssignor
 {
-    /// <param name="standbyReplicas">The copies of each stateful task beside the active one; fewer if there are not enough processes.</param>
+    /// <param name="standbyReplicas">
+    /// The copies of each stateful task beside the active one; fewer if there are not enough processes.
+    /// </param>
     /// <returns>The tasks of each member; a set may be empty.</returns>
     public static Dictionary<string, TaskSet> Assign(
         IEnumerable<(TaskId Id, bool IsStateful)> tasks, IReadOnlyList<TaskRunner> members, int standbyReplicas)
     {
         // Subtopologies alternate, so that a process that keeps only its first tasks keeps some of each.
-        var byState = tasks.OrderBy(task => task.Id.Partition).ThenBy(task => task.Id).ToLookup(task => task.IsStateful, task => task.Id);
+        var byState = tasks.OrderBy(task => task.Id.Partition)
+            .ThenBy(task => task.Id)
+            .ToLookup(task => task.IsStateful, task => task.Id);
         var stateful = byState[true];
         var stateless = byState[false];
-        var processes = members.OrderBy(member => member.Id, StringComparer.Ordinal).GroupBy(member => member.ProcessId, StringComparer.Ordinal)
+        var processes = members.OrderBy(member => member.Id, StringComparer.Ordinal)
+            .GroupBy(member => member.ProcessId, StringComparer.Ordinal)
             .Select(threads => new Place([.. threads])).ToList();
         var targets = new Dictionary<string, TaskSet>(StringComparer.Ordinal);
         if (processes.Count == 0)
@@ -28,7 +36,8 @@ internal static class StickyTaskAssignor
             return targets;
         }
 
-        // Stateful tasks are the heavy ones, so they are balanced by themselves. Otherwise a new instance might get only stateless ones.
+        // Stateful tasks are the heavy ones, so they are balanced by themselves. Otherwise a new instance might get
+        // only stateless ones.
         AssignActiveTasks([.. stateful], processes);
         AssignActiveTasks([.. stateless], processes);
         AssignStandbyTasks([.. stateful], Math.Min(standbyReplicas, processes.Count - 1), processes);
@@ -47,7 +56,9 @@ internal static class StickyTaskAssignor
         return targets;
     }
 
-    /// <summary>Fills each place up to its exact share of these tasks and those placed before, rounded down or up.</summary>
+    /// <summary>
+    /// Fills each place up to its exact share of these tasks and those placed before, rounded down or up.
+    /// </summary>
     private static void AssignActiveTasks(List<TaskId> tasks, List<Place> places)
     {
         var totalTasks = (long)tasks.Count + places.Sum(place => place.Active.Count);
@@ -94,7 +105,9 @@ internal static class StickyTaskAssignor
         }
     }
 
-    /// <summary>Copies stay where the task's state is, unless that place has more than its share of all tasks.</summary>
+    /// <summary>
+    /// Copies stay where the task's state is, unless that place has more than its share of all tasks.
+    /// </summary>
     private static void AssignStandbyTasks(List<TaskId> tasks, int copies, List<Place> places)
     {
         var totalTasks = places.Sum(place => place.Active.Count) + ((long)tasks.Count * copies);
@@ -120,7 +133,8 @@ internal static class StickyTaskAssignor
         }
     }
 
-    private static ILookup<TaskId, Place> IndexFormerOwners(List<Place> places, Func<TaskSet, IEnumerable<TaskId>> tasksOf) => places
+    private static ILookup<TaskId, Place> IndexFormerOwners(
+        List<Place> places, Func<TaskSet, IEnumerable<TaskId>> tasksOf) => places
         .SelectMany(place => place.Members.SelectMany(member => tasksOf(member.Current)).Select(task => (task, place)))
         .ToLookup(pair => pair.task, pair => pair.place);
 

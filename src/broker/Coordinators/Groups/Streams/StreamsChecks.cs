@@ -3,7 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>The checks of a StreamsGroupHeartbeat that do not depend on its group. What Kafka 4.3 does not support is refused alike.</summary>
+/// <summary>
+/// The checks of a StreamsGroupHeartbeat that do not depend on its group. What Kafka 4.3 does not support is refused
+/// alike.
+/// </summary>
 internal static class StreamsChecks
 {
     public const int JoinEpoch = 0;

@@ -7,12 +7,18 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>The stream threads of one application (KIP-1071). An active task has at most one owner, also while it is being revoked.</summary>
+/// <summary>
+/// The stream threads of one application (KIP-1071). An active task has at most one owner, also while it is being
+/// revoked.
+/// </summary>
 internal sealed class StreamsGroup : EpochGroup<StreamsMember>
 {
     public const string TypeName = "streams";
 
-    /// <summary>The epoch of a new group and of its empty assignment, as in Kafka. Members have it until the first assignment is made.</summary>
+    /// <summary>
+    /// The epoch of a new group and of its empty assignment, as in Kafka. Members have it until the first assignment is
+    /// made.
+    /// </summary>
     public const int FirstEpoch = 1;
 
     /// <summary>The value of <see cref="ValidatedTopologyEpoch"/> while topics are missing or wrong.</summary>
@@ -73,10 +79,14 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     /// <summary>The number of standby copies, as of the group's epoch.</summary>
     public int StandbyReplicas { get; set; }
 
-    /// <summary>The end of the initial rebalance delay, in which the first members wait for others. Not recorded.</summary>
+    /// <summary>
+    /// The end of the initial rebalance delay, in which the first members wait for others. Not recorded.
+    /// </summary>
     public DateTimeOffset GathersUntil { get; set; }
 
-    /// <summary>The member that has asked all members to stop. Not recorded; it holds until the group is empty.</summary>
+    /// <summary>
+    /// The member that has asked all members to stop. Not recorded; it holds until the group is empty.
+    /// </summary>
     public string? ShutdownRequestedBy { get; set; }
 
     public TaskSet GetTarget(string memberId) => _targets.GetValueOrDefault(memberId, TaskSet.Empty);
@@ -93,13 +103,18 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
         }
     }
 
-    /// <summary>The plan for the cluster's topics as they are now, and the hash of those topics. The group must have a topology.</summary>
+    /// <summary>
+    /// The plan for the cluster's topics as they are now, and the hash of those topics. The group must have a topology.
+    /// </summary>
     public (TopicPlan Plan, long Hash) GetTopicPlan(MetadataImage cluster)
     {
         var topology = Topology ?? throw new InvalidOperationException($"Streams group {Id} has no topology.");
-        if (_cachedPlan is not { } planned || planned.Topology != topology || !ReferenceEquals(planned.Topics, cluster.TopicsByName))
+        if (_cachedPlan is not { } planned
+            || planned.Topology != topology
+            || !ReferenceEquals(planned.Topics, cluster.TopicsByName))
         {
-            planned = (topology, cluster.TopicsByName, new TopicPlan(topology, cluster), ComputeTopicsHash(topology.Topics, cluster));
+            planned = (topology, cluster.TopicsByName, new TopicPlan(topology, cluster),
+                ComputeTopicsHash(topology.Topics, cluster));
             _cachedPlan = planned;
             _endpoints = null;
         }
@@ -143,8 +158,8 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     }
 
     /// <summary>
-    /// Whether a member may get a task. No other thread of its process may have it in any role, because they share the task's directory. For an
-    /// active task, no other member at all may be running it.
+    /// Whether a member may get a task. No other thread of its process may have it in any role, because they share the
+    /// task's directory. For an active task, no other member at all may be running it.
     /// </summary>
     public bool IsFree(TaskId task, bool asActive, StreamsMember member)
     {
@@ -209,7 +224,8 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
         return HasValidEpoch(member, request) ? ErrorCode.None : ErrorCode.IllegalGeneration;
     }
 
-    public override ErrorCode CheckFetch(string? memberId, int memberEpoch) => CheckMemberOfFetch(memberId, memberEpoch);
+    public override ErrorCode CheckFetch(string? memberId, int memberEpoch) =>
+        CheckMemberOfFetch(memberId, memberEpoch);
 
     public override void Remove(in Step step) => StreamsRecords.Delete(this, step.Effects);
 
@@ -219,8 +235,8 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
             + Convert.ToHexString(Topology is null ? [] : StreamsRecords.Encode(Topology.Record)));
 
     /// <summary>
-    /// Whether a commit carries the member's epoch, or an older epoch in which the member already ran the tasks of all the partitions. In that case
-    /// the member has not learned its new epoch yet.
+    /// Whether a commit carries the member's epoch, or an older epoch in which the member already ran the tasks of all
+    /// the partitions. In that case the member has not learned its new epoch yet.
     /// </summary>
     private bool HasValidEpoch(StreamsMember member, OffsetCommitRequest commit)
     {

@@ -5,7 +5,9 @@ using Milena.Protocol;
 namespace Milena.Coordinators.Groups.Streams;
 
 /// <summary>StreamsGroupDescribe, version 0.</summary>
-/// <remarks>The caller fills in the authorized operations, and hides groups with topics that the principal may not see.</remarks>
+/// <remarks>
+/// The caller fills in the authorized operations, and hides groups with topics that the principal may not see.
+/// </remarks>
 internal sealed class StreamsGroupDescriber(GroupTable groups)
 {
     public void Handle(in CoordinatorRequest envelope, StreamsGroupDescribeRequest request, in Step step)
@@ -49,7 +51,9 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         ClientHost = member.Profile.ClientHost,
         TopologyEpoch = member.Profile.TopologyEpoch,
         ProcessId = member.Profile.ProcessId,
-        UserEndpoint = member.Profile.Endpoint is { } endpoint ? new() { Host = endpoint.Host, Port = endpoint.Port } : null,
+        UserEndpoint = member.Profile.Endpoint is { } endpoint
+            ? new() { Host = endpoint.Host, Port = endpoint.Port }
+            : null,
         ClientTags = [.. member.Profile.Tags.Select(tag => ToKeyValue(tag.Key, tag.Value))],
         Assignment = DescribeTasks(member.Tasks),
         TargetAssignment = DescribeTasks(group.GetTarget(member.Id)),
@@ -80,9 +84,15 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
 
     private static StreamsGroupDescribeResponse.AssignmentStruct DescribeTasks(TaskSet tasks)
     {
-        static StreamsGroupDescribeResponse.TaskIds ToTaskIds(string subtopologyId, List<int> partitions) => new() { SubtopologyId = subtopologyId, Partitions = partitions };
-        return new() { ActiveTasks = TaskSet.GroupBySubtopology(tasks.Active, ToTaskIds), StandbyTasks = TaskSet.GroupBySubtopology(tasks.Standby, ToTaskIds) };
+        static StreamsGroupDescribeResponse.TaskIds ToTaskIds(string subtopologyId, List<int> partitions) =>
+            new() { SubtopologyId = subtopologyId, Partitions = partitions };
+        return new()
+        {
+            ActiveTasks = TaskSet.GroupBySubtopology(tasks.Active, ToTaskIds),
+            StandbyTasks = TaskSet.GroupBySubtopology(tasks.Standby, ToTaskIds),
+        };
     }
 
-    private static StreamsGroupDescribeResponse.KeyValue ToKeyValue(string key, string value) => new() { Key = key, Value = value };
+    private static StreamsGroupDescribeResponse.KeyValue ToKeyValue(string key, string value) =>
+        new() { Key = key, Value = value };
 }

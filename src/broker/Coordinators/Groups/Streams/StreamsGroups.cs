@@ -3,7 +3,10 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>Streams groups (KIP-1071): the coordinator knows an application's topology, and assigns its tasks to the stream threads.</summary>
+/// <summary>
+/// Streams groups (KIP-1071): the coordinator knows an application's topology, and assigns its tasks to the stream
+/// threads.
+/// </summary>
 internal sealed class StreamsGroups : IGroupKind
 {
     private readonly GroupTable _groups;
@@ -33,7 +36,8 @@ internal sealed class StreamsGroups : IGroupKind
             case StreamsGroupDescribeRequest describe:
                 _describer.Handle(request, describe, step);
                 return true;
-            case JoinGroupRequest join when _groups.TryGet(join.GroupId, out StreamsGroup? group) && group.Members.Count == 0:
+            case JoinGroupRequest join when _groups.TryGet(join.GroupId, out StreamsGroup? group)
+                && group.Members.Count == 0:
                 // The empty group becomes a classic group, which keeps the offsets and handles the request.
                 group.Remove(step);
                 _groups.RemoveKeepingOffsets<StreamsGroup>(group.Id);

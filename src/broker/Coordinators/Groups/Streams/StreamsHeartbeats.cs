@@ -6,8 +6,12 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>StreamsGroupHeartbeat, version 0: members use it to join with their topology, report and receive tasks, and leave.</summary>
-/// <remarks>The caller creates the internal topics that are missing (<see cref="CoordinatorRequest.TopicsToCreate"/>).</remarks>
+/// <summary>
+/// StreamsGroupHeartbeat, version 0: members use it to join with their topology, report and receive tasks, and leave.
+/// </summary>
+/// <remarks>
+/// The caller creates the internal topics that are missing (<see cref="CoordinatorRequest.TopicsToCreate"/>).
+/// </remarks>
 internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable groups, StreamsMembership membership)
 {
     // One heartbeat can write a topology with its member, and an assignment. Each gets half of the batch.
@@ -19,7 +23,12 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         var error = ProcessRequest(envelope, request, response, step);
         if (error is { } rejected)
         {
-            response = new StreamsGroupHeartbeatResponse { ErrorCode = rejected.Error, ErrorMessage = ErrorText.Clip(rejected.Message), Status = [] };
+            response = new StreamsGroupHeartbeatResponse
+            {
+                ErrorCode = rejected.Error,
+                ErrorMessage = ErrorText.Clip(rejected.Message),
+                Status = [],
+            };
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
@@ -51,7 +60,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         return HandleHeartbeatOrLeave(envelope, request, response, step);
     }
 
-    private static MemberProfile UpdateProfile(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, MemberProfile former)
+    private static MemberProfile UpdateProfile(
+        in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, MemberProfile former)
     {
         var sentTags = request.ClientTags?
             .Select(tag => (tag.Key, tag.Value))
@@ -102,7 +112,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         response.Status!.Add(new() { StatusCode = (sbyte)status, StatusDetail = ErrorText.Clip(detail) });
 
     /// <summary>All checks come before the first change, so that a refused member leaves nothing behind.</summary>
-    private GroupError? HandleJoin(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response,
+    private GroupError? HandleJoin(
+        in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response,
         in Step step)
     {
         var topology = Topology.From(request.Topology!);
@@ -111,7 +122,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             return new GroupError(ErrorCode.StreamsInvalidTopology, problem);
         }
 
-        if (groups.TryGet(request.GroupId, out var existing) && existing is not (StreamsGroup or ClassicGroup { State: GroupState.Empty }))
+        if (groups.TryGet(request.GroupId, out var existing)
+            && existing is not (StreamsGroup or ClassicGroup { State: GroupState.Empty }))
         {
             return CreateGroupNotFoundError(request.GroupId);
         }
@@ -120,14 +132,16 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         if (!group.TryGetMember(request.MemberId, out var former) && group.Members.Count >= settings.Streams.MaxSize)
         {
             return new GroupError(
-                ErrorCode.GroupMaxSizeReached, $"The group is full: group.streams.max.size allows {settings.Streams.MaxSize} members.");
+                ErrorCode.GroupMaxSizeReached,
+                $"The group is full: group.streams.max.size allows {settings.Streams.MaxSize} members.");
         }
 
         var isNewTopology = ShouldReplaceTopology(group.Topology, topology);
         if (isNewTopology && group.Topology is not null && group.Members.Count > 0)
         {
             return new GroupError(
-                ErrorCode.InvalidRequest, "Topology updates are not supported while the group has members. Stop all instances, then start new ones.");
+                ErrorCode.InvalidRequest,
+                "Topology updates are not supported while the group has members. Stop all instances, then start new ones.");
         }
 
         var member = former ?? StreamsMember.CreatePlaceholder(request.MemberId);
@@ -156,7 +170,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         }
 
         var isProfileChanged = WriteMemberIfChanged(group, member, step);
-        return ReconcileAndRespond(envelope, group, member, TaskSet.Empty, isProfileChanged || isNewTopology, response, step);
+        return ReconcileAndRespond(
+            envelope, group, member, TaskSet.Empty, isProfileChanged || isNewTopology, response, step);
     }
 
     private static bool ShouldReplaceTopology(Topology? current, Topology proposed)
@@ -171,7 +186,10 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     }
 
     private GroupError? HandleHeartbeatOrLeave(
-        in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response, in Step step)
+        in CoordinatorRequest envelope,
+        StreamsGroupHeartbeatRequest request,
+        StreamsGroupHeartbeatResponse response,
+        in Step step)
     {
         if (!groups.TryGet(request.GroupId, out StreamsGroup? group))
         {
@@ -180,7 +198,9 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
         if (!group.TryGetMember(request.MemberId, out var member) || group.Topology is null)
         {
-            return new GroupError(ErrorCode.UnknownMemberId, $"The group {group.Id} has no member {request.MemberId}. It has to join again.");
+            return new GroupError(
+                ErrorCode.UnknownMemberId,
+                $"The group {group.Id} has no member {request.MemberId}. It has to join again.");
         }
 
         if (request.MemberEpoch < 0)
@@ -218,7 +238,9 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         return ReconcileAndRespond(envelope, group, updatedMember, owned, isProfileChanged, response, step);
     }
 
-    /// <summary>Brings the group's assignment up to date, moves the member one step toward it, and fills in the response.</summary>
+    /// <summary>
+    /// Brings the group's assignment up to date, moves the member one step toward it, and fills in the response.
+    /// </summary>
     private GroupError? ReconcileAndRespond(
         in CoordinatorRequest envelope,
         StreamsGroup group,
@@ -250,7 +272,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         }
 
         response.MemberEpoch = member.Epoch;
-        response.HeartbeatIntervalMs = (int)Math.Ceiling(GetHeartbeatInterval(envelope, group, member, plan, step).TotalMilliseconds);
+        response.HeartbeatIntervalMs = (int)Math.Ceiling(
+            GetHeartbeatInterval(envelope, group, member, plan, step).TotalMilliseconds);
         var reportsOtherTasks = owned is not null && owned != member.Tasks;
         var mayHaveMissedResponse = request.MemberEpoch != former.Epoch
             || member.State == MemberState.Revoking
@@ -265,7 +288,9 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
         var endpoints = group.GetEndpoints(step.Cluster);
         response.EndpointInformationEpoch = endpoints.Epoch;
-        response.PartitionsByUserEndpoint = request.EndpointInformationEpoch == endpoints.Epoch ? null : endpoints.Partitions;
+        response.PartitionsByUserEndpoint = request.EndpointInformationEpoch == endpoints.Epoch
+            ? null
+            : endpoints.Partitions;
         ReportStatus(group, member, plan, response, step);
         envelope.TopicsToCreate?.AddRange(plan.TopicsToCreate);
         return null;
@@ -274,7 +299,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     private static StreamsGroupHeartbeatResponse.TaskIds ToTaskIds(string subtopologyId, List<int> partitions) =>
         new() { SubtopologyId = subtopologyId, Partitions = partitions };
 
-    private void ReportStatus(StreamsGroup group, StreamsMember member, TopicPlan plan, StreamsGroupHeartbeatResponse response, in Step step)
+    private void ReportStatus(
+        StreamsGroup group, StreamsMember member, TopicPlan plan, StreamsGroupHeartbeatResponse response, in Step step)
     {
         if (member.Profile.TopologyEpoch < group.Topology!.Epoch)
         {
@@ -306,8 +332,11 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         }
     }
 
-    /// <summary>Shortens the interval until the group is settled, or to the moment when a delayed assignment is due.</summary>
-    private TimeSpan GetHeartbeatInterval(in CoordinatorRequest envelope, StreamsGroup group, StreamsMember member, TopicPlan plan, in Step step)
+    /// <summary>
+    /// Shortens the interval until the group is settled, or to the moment when a delayed assignment is due.
+    /// </summary>
+    private TimeSpan GetHeartbeatInterval(
+        in CoordinatorRequest envelope, StreamsGroup group, StreamsMember member, TopicPlan plan, in Step step)
     {
         var interval = settings.Streams.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isReconciled = group.Epoch == group.AssignmentEpoch
@@ -341,5 +370,6 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             $"The member and its topology take {bytes} bytes, more than half of what a batch may have (message.max.bytes).");
     }
 
-    private GroupError CreateGroupNotFoundError(string groupId) => new(ErrorCode.GroupIdNotFound, groups.GetNotFoundMessage(groupId, StreamsGroup.TypeName));
+    private GroupError CreateGroupNotFoundError(string groupId) =>
+        new(ErrorCode.GroupIdNotFound, groups.GetNotFoundMessage(groupId, StreamsGroup.TypeName));
 }

@@ -20,7 +20,9 @@ internal sealed record MemberProfile(
     UserEndpoint? Endpoint,
     ImmutableArray<(string Key, string Value)> Tags);
 
-/// <summary>A stream thread in a streams group. A change makes a new instance, so that it can be compared with the former.</summary>
+/// <summary>
+/// A stream thread in a streams group. A change makes a new instance, so that it can be compared with the former.
+/// </summary>
 internal sealed record StreamsMember(string Id, MemberProfile Profile) : IEpochMember
 {
     public int Epoch { get; init; }
@@ -35,7 +37,9 @@ internal sealed record StreamsMember(string Id, MemberProfile Profile) : IEpochM
     /// <summary>Tasks that the member was asked to give up, and may still be running.</summary>
     public TaskSet Revoking { get; init; } = TaskSet.Empty;
 
-    /// <summary>The epoch in which the member received each active task in <see cref="Tasks"/> and <see cref="Revoking"/>.</summary>
+    /// <summary>
+    /// The epoch in which the member received each active task in <see cref="Tasks"/> and <see cref="Revoking"/>.
+    /// </summary>
     public ImmutableSortedDictionary<TaskId, int> Since { get; init; } = ImmutableSortedDictionary<TaskId, int>.Empty;
 
     /// <summary>A member of which only the id is known so far. It counts as a process of its own.</summary>

@@ -4,7 +4,10 @@ using Milena.Coordinators.Runtime;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>Moves members of streams groups toward their tasks. Removes members that leave, time out or do not revoke tasks in time.</summary>
+/// <summary>
+/// Moves members of streams groups toward their tasks. Removes members that leave, time out or do not revoke tasks in
+/// time.
+/// </summary>
 internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTable groups)
 {
     private const string SessionTimer = "streams-session";
@@ -16,7 +19,10 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
     public void RenewSession(StreamsGroup group, StreamsMember member, in Step step) =>
         _sessions.Begin(group.Id, member.Id, settings.SessionTimeoutOf(group.Id, step.Cluster), step);
 
-    /// <summary>One step to the member's target assignment: it first revokes the tasks it loses, and then receives those that are free.</summary>
+    /// <summary>
+    /// One step to the member's target assignment: it first revokes the tasks it loses, and then receives those that
+    /// are free.
+    /// </summary>
     /// <param name="owned">The tasks that the member reports; null if it omits them.</param>
     /// <returns>The member as it is after this step, which may be the same.</returns>
     public StreamsMember ReconcileMember(StreamsGroup group, StreamsMember member, TaskSet? owned, in Step step)
@@ -117,7 +123,8 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
     }
 
     /// <summary>A task that the member already ran keeps its epoch. A new task gets the member's new epoch.</summary>
-    private static ImmutableSortedDictionary<TaskId, int> GetAssignmentEpochs(StreamsMember former, StreamsMember updated)
+    private static ImmutableSortedDictionary<TaskId, int> GetAssignmentEpochs(
+        StreamsMember former, StreamsMember updated)
     {
         var epochs = ImmutableSortedDictionary.CreateBuilder<TaskId, int>();
         foreach (var task in updated.Tasks.Active.Union(updated.Revoking.Active))
@@ -148,7 +155,8 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
     {
         if (member.State == MemberState.Revoking)
         {
-            _revocations.Begin(group.Id, member.Id, TimeSpan.FromMilliseconds(Math.Max(0, member.Profile.RebalanceTimeoutMs)), step);
+            _revocations.Begin(
+                group.Id, member.Id, TimeSpan.FromMilliseconds(Math.Max(0, member.Profile.RebalanceTimeoutMs)), step);
         }
     }
 }

@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>Streams groups as records of <c>__consumer_offsets</c>, in Kafka's schemas. A null argument makes a tombstone.</summary>
+/// <summary>
+/// Streams groups as records of <c>__consumer_offsets</c>, in Kafka's schemas. A null argument makes a tombstone.
+/// </summary>
 internal static class StreamsRecords
 {
     /// <summary>The name of the assignor's one setting in a group's record.</summary>
@@ -84,8 +86,14 @@ internal static class StreamsRecords
             RebalanceTimeoutMs = profile.RebalanceTimeoutMs,
             TopologyEpoch = profile.TopologyEpoch,
             ProcessId = profile.ProcessId,
-            UserEndpoint = profile.Endpoint is { } endpoint ? new() { Host = endpoint.Host, Port = endpoint.Port } : null,
-            ClientTags = [.. profile.Tags.Select(tag => new StreamsGroupMemberMetadataValue.KeyValue { Key = tag.Key, Value = tag.Value })],
+            UserEndpoint = profile.Endpoint is { } endpoint
+                ? new() { Host = endpoint.Host, Port = endpoint.Port }
+                : null,
+            ClientTags =
+            [
+                .. profile.Tags.Select(
+                    tag => new StreamsGroupMemberMetadataValue.KeyValue { Key = tag.Key, Value = tag.Value }),
+            ],
         });
     }
 
@@ -116,7 +124,8 @@ internal static class StreamsRecords
             AssignmentEpochs = partitions.ConvertAll(partition => member.Since[new TaskId(subtopology, partition)]),
         };
 
-        static StreamsGroupCurrentMemberAssignmentValue.TaskIds ToStandbyIds(string subtopology, List<int> partitions) =>
+        static StreamsGroupCurrentMemberAssignmentValue.TaskIds ToStandbyIds(
+            string subtopology, List<int> partitions) =>
             new() { SubtopologyId = subtopology, Partitions = partitions };
     }
 
@@ -140,6 +149,8 @@ internal static class StreamsRecords
     public static long SizeOf(CoordinatorRecord record) =>
         RecordSizes.Fixed + Encode(record.Key).Length + (record.Value is null ? 0 : Encode(record.Value).Length);
 
-    /// <summary>Encodes a message in version 0, the only one that messages and records of streams groups have.</summary>
+    /// <summary>
+    /// Encodes a message in version 0, the only one that messages and records of streams groups have.
+    /// </summary>
     public static byte[] Encode(IMessage message) => MessageBuffer.Encode(message, 0);
 }

@@ -43,8 +43,12 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         group.SetTarget(key.MemberId, tasks);
     }
 
-    /// <summary>A topology that this version refuses counts as none: the members then join again, and learn what is wrong with it.</summary>
-    private static void ApplyTopology(StreamsGroup group, StreamsGroupTopologyKey key, StreamsGroupTopologyValue? recorded)
+    /// <summary>
+    /// A topology that this version refuses counts as none: the members then join again, and learn what is wrong with
+    /// it.
+    /// </summary>
+    private static void ApplyTopology(
+        StreamsGroup group, StreamsGroupTopologyKey key, StreamsGroupTopologyValue? recorded)
     {
         if (recorded is null)
         {
@@ -57,7 +61,8 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         group.Topology = isValid ? topology : null;
     }
 
-    private static void ApplyProfile(StreamsGroup group, StreamsGroupMemberMetadataKey key, StreamsGroupMemberMetadataValue? recorded)
+    private static void ApplyProfile(
+        StreamsGroup group, StreamsGroupMemberMetadataKey key, StreamsGroupMemberMetadataValue? recorded)
     {
         if (recorded is null)
         {
@@ -85,7 +90,9 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
     }
 
     private static void ApplyCurrentAssignment(
-        StreamsGroup group, StreamsGroupCurrentMemberAssignmentKey key, StreamsGroupCurrentMemberAssignmentValue? recorded)
+        StreamsGroup group,
+        StreamsGroupCurrentMemberAssignmentKey key,
+        StreamsGroupCurrentMemberAssignmentValue? recorded)
     {
         group.TryGetMember(key.MemberId, out var member);
         if (recorded is null)
@@ -118,7 +125,9 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
             State = (MemberState)(recorded.State - StreamsRecords.FirstState),
             Tasks = TaskSet.Of(recorded.ActiveTasks, recorded.StandbyTasks, ids => (ids.SubtopologyId, ids.Partitions)),
             Revoking = TaskSet.Of(
-                recorded.ActiveTasksPendingRevocation, recorded.StandbyTasksPendingRevocation, ids => (ids.SubtopologyId, ids.Partitions)),
+                recorded.ActiveTasksPendingRevocation,
+                recorded.StandbyTasksPendingRevocation,
+                ids => (ids.SubtopologyId, ids.Partitions)),
             Since = assignmentEpochs.ToImmutable(),
         });
     }
@@ -134,7 +143,11 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         group.Epoch = recorded.Epoch;
         group.TopicsHash = recorded.MetadataHash;
         group.ValidatedTopologyEpoch = recorded.ValidatedTopologyEpoch;
-        var replicasText = recorded.LastAssignmentConfigs?.Find(config => config.Key == StreamsRecords.StandbyReplicasKey)?.Value;
-        group.StandbyReplicas = int.TryParse(replicasText, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
+        var replicasText =
+            recorded.LastAssignmentConfigs?.Find(config => config.Key == StreamsRecords.StandbyReplicasKey)?.Value;
+        group.StandbyReplicas = int.TryParse(
+            replicasText, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            ? count
+            : 0;
     }
 }

@@ -6,7 +6,9 @@ namespace Milena.Coordinators.Groups.Streams;
 /// <param name="maxBytes">The most that the records of one assignment may take in a batch.</param>
 internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int maxBytes)
 {
-    /// <summary>How much larger than its target record a member's record of the same tasks can be, with their epochs.</summary>
+    /// <summary>
+    /// How much larger than its target record a member's record of the same tasks can be, with their epochs.
+    /// </summary>
     private const int CurrentAssignmentSizeFactor = 2;
 
     /// <summary>Gives the group a new epoch if its members, topics or number of standby copies have changed.</summary>
@@ -29,7 +31,10 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
         return plan;
     }
 
-    /// <summary>How long the assignment that the group needs must still wait, so that members that join together are assigned together.</summary>
+    /// <summary>
+    /// How long the assignment that the group needs must still wait, so that members that join together are assigned
+    /// together.
+    /// </summary>
     public TimeSpan GetAssignmentDelay(StreamsGroup group, in Step step)
     {
         if (group.Epoch <= group.AssignmentEpoch)
@@ -53,7 +58,9 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
         return TimeSpan.FromMilliseconds(Math.Max(0, intervalMs - assignmentAgeMs));
     }
 
-    /// <summary>Computes the assignment for the group epoch, if it is due. While topics are missing or wrong, it has no tasks.</summary>
+    /// <summary>
+    /// Computes the assignment for the group epoch, if it is due. While topics are missing or wrong, it has no tasks.
+    /// </summary>
     public GroupError? Assign(StreamsGroup group, TopicPlan plan, in Step step)
     {
         if (group.Epoch <= group.AssignmentEpoch || GetAssignmentDelay(group, step) > TimeSpan.Zero)
@@ -61,18 +68,23 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
             return null;
         }
 
-        // Many subtopologies may read one wide topic. Dividing their tasks at each heartbeat would hold up all groups of this coordinator.
+        // Many subtopologies may read one wide topic. Dividing their tasks at each heartbeat would hold up all groups
+        // of this coordinator.
         var count = plan.TaskCount;
         if (count > maxBytes / sizeof(int))
         {
             return new GroupError(
-                ErrorCode.UnknownServerError, $"Group {group.Id} has {count} tasks, more than half of a batch can list (message.max.bytes).");
+                ErrorCode.UnknownServerError,
+                $"Group {group.Id} has {count} tasks, more than half of a batch can list (message.max.bytes).");
         }
 
-        var runners = group.Members.Select(member => new TaskRunner(member.Id, member.Profile.ProcessId, group.GetTarget(member.Id))).ToList();
+        var runners = group.Members.Select(
+            member => new TaskRunner(member.Id, member.Profile.ProcessId, group.GetTarget(member.Id))).ToList();
         var changedTargets = StickyTaskAssignor.Assign(plan.Tasks, runners, group.StandbyReplicas)
             .Where(target => target.Value != group.GetTarget(target.Key))
-            .Select(target => (MemberId: target.Key, Tasks: target.Value, Record: StreamsRecords.OfTarget(group.Id, target.Key, target.Value)))
+            .Select(
+                target => (MemberId: target.Key, Tasks: target.Value,
+                    Record: StreamsRecords.OfTarget(group.Id, target.Key, target.Value)))
             .ToList();
         var sizes = changedTargets.ConvertAll(target => StreamsRecords.SizeOf(target.Record));
 

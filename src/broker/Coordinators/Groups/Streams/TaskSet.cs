@@ -24,16 +24,23 @@ internal sealed record TaskSet(ImmutableSortedSet<TaskId> Active, ImmutableSorte
     public IEnumerable<TaskId> All => Active.Concat(Standby);
 
     /// <summary>Reads tasks that are grouped by subtopology, as messages and records list them.</summary>
-    public static TaskSet Of<T>(IEnumerable<T> active, IEnumerable<T> standby, Func<T, (string Subtopology, List<int> Partitions)> read)
+    public static TaskSet Of<T>(
+        IEnumerable<T> active, IEnumerable<T> standby, Func<T, (string Subtopology, List<int> Partitions)> read)
     {
         ImmutableSortedSet<TaskId> ReadTaskIds(IEnumerable<T> lists) =>
-            [.. lists.Select(read).SelectMany(list => list.Partitions.Select(partition => new TaskId(list.Subtopology, partition)))];
+            [
+                .. lists.Select(read)
+                    .SelectMany(list => list.Partitions.Select(partition => new TaskId(list.Subtopology, partition))),
+            ];
         return new TaskSet(ReadTaskIds(active), ReadTaskIds(standby));
     }
 
     /// <summary>Groups tasks by subtopology, as messages and records list them.</summary>
     public static List<T> GroupBySubtopology<T>(IEnumerable<TaskId> tasks, Func<string, List<int>, T> make) =>
-        [.. tasks.GroupBy(task => task.Subtopology, task => task.Partition, StringComparer.Ordinal).Select(list => make(list.Key, [.. list]))];
+        [
+            .. tasks.GroupBy(task => task.Subtopology, task => task.Partition, StringComparer.Ordinal)
+                .Select(list => make(list.Key, [.. list])),
+        ];
 
     public bool Overlaps(TaskSet other) => Active.Overlaps(other.Active) || Standby.Overlaps(other.Standby);
 
@@ -43,7 +50,8 @@ internal sealed record TaskSet(ImmutableSortedSet<TaskId> Active, ImmutableSorte
 
     public TaskSet Union(TaskSet other) => new(Active.Union(other.Active), Standby.Union(other.Standby));
 
-    public bool Equals(TaskSet? other) => other is not null && Active.SetEquals(other.Active) && Standby.SetEquals(other.Standby);
+    public bool Equals(TaskSet? other) =>
+        other is not null && Active.SetEquals(other.Active) && Standby.SetEquals(other.Standby);
 
     public override int GetHashCode() => HashCode.Combine(Active.Count, Standby.Count, Active.Min, Standby.Min);
 

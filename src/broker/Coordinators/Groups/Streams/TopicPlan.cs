@@ -15,7 +15,10 @@ public enum StreamsStatus : sbyte
     AssignmentDelayed = 5,
 }
 
-/// <summary>A topology checked against the cluster's topics: the sizes of its internal topics and its tasks, or why it cannot run.</summary>
+/// <summary>
+/// A topology checked against the cluster's topics: the sizes of its internal topics and its tasks, or why it cannot
+/// run.
+/// </summary>
 internal sealed class TopicPlan
 {
     /// <summary>How many names a status lists.</summary>
@@ -38,7 +41,8 @@ internal sealed class TopicPlan
             .ToList();
         if (absent.Count > 0)
         {
-            NotReadyReason = (StreamsStatus.MissingSourceTopics, $"The topology reads topics that do not exist: {FormatTopicNames(absent)}. Create them.");
+            NotReadyReason = (StreamsStatus.MissingSourceTopics,
+                $"The topology reads topics that do not exist: {FormatTopicNames(absent)}. Create them.");
             return;
         }
 
@@ -59,7 +63,8 @@ internal sealed class TopicPlan
         var missing = MissingInternalTopics.Select(topic => topic.Name).ToList();
         if (missing.Count > 0)
         {
-            NotReadyReason = (StreamsStatus.MissingInternalTopics, $"Waiting for the creation of internal topics: {FormatTopicNames(missing)}");
+            NotReadyReason = (StreamsStatus.MissingInternalTopics,
+                $"Waiting for the creation of internal topics: {FormatTopicNames(missing)}");
         }
     }
 
@@ -68,19 +73,25 @@ internal sealed class TopicPlan
 
     /// <summary>The internal topics to create; none while there is another obstacle.</summary>
     public IEnumerable<CreateTopicsRequest.CreatableTopic> TopicsToCreate =>
-        NotReadyReason?.Status == StreamsStatus.MissingInternalTopics ? MissingInternalTopics.Select(ToCreatableTopic) : [];
+        NotReadyReason?.Status == StreamsStatus.MissingInternalTopics
+            ? MissingInternalTopics.Select(ToCreatableTopic)
+            : [];
 
     /// <summary>All tasks, and whether each has state. None while there is an obstacle.</summary>
     public IEnumerable<(TaskId Id, bool IsStateful)> Tasks =>
         NotReadyReason is null ? _topology.Parts.SelectMany(GetTasks) : [];
 
     /// <summary>The number of <see cref="Tasks"/>, without listing them.</summary>
-    public long TaskCount => NotReadyReason is not null ? 0 : _topology.Parts.Sum(subtopology => (long)GetTaskCount(subtopology));
+    public long TaskCount =>
+        NotReadyReason is not null ? 0 : _topology.Parts.Sum(subtopology => (long)GetTaskCount(subtopology));
 
     private IEnumerable<StreamsGroupTopologyValue.TopicInfo> InternalTopics =>
-        _topology.Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics)).DistinctBy(topic => topic.Name);
+        _topology.Parts.SelectMany(
+            subtopology => subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics)).DistinctBy(
+                topic => topic.Name);
 
-    private IEnumerable<StreamsGroupTopologyValue.TopicInfo> MissingInternalTopics => InternalTopics.Where(topic => GetExistingPartitionCount(topic.Name) == 0);
+    private IEnumerable<StreamsGroupTopologyValue.TopicInfo> MissingInternalTopics =>
+        InternalTopics.Where(topic => GetExistingPartitionCount(topic.Name) == 0);
 
     /// <summary>The partition count of a topic in the cluster; 0 if it does not exist.</summary>
     public int GetExistingPartitionCount(string topic) => _cluster.FindTopic(topic)?.Partitions.Length ?? 0;
@@ -117,8 +128,8 @@ internal sealed class TopicPlan
     }
 
     /// <summary>
-    /// Gives topics that are joined the same number of partitions. Source topics and repartition topics with a count of their own decide; without
-    /// them the largest count is taken.
+    /// Gives topics that are joined the same number of partitions. Source topics and repartition topics with a count of
+    /// their own decide; without them the largest count is taken.
     /// </summary>
     /// <returns>Null unless deciding topics differ.</returns>
     private string? EnforceCopartitioning()

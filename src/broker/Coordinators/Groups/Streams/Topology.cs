@@ -5,7 +5,9 @@ using TopicInfo = Milena.Protocol.StreamsGroupTopologyValue.TopicInfo;
 
 namespace Milena.Coordinators.Groups.Streams;
 
-/// <summary>The topics that an application reads and keeps its state in, by subtopology. It is not changed after it is made.</summary>
+/// <summary>
+/// The topics that an application reads and keeps its state in, by subtopology. It is not changed after it is made.
+/// </summary>
 internal sealed class Topology
 {
     /// <summary>The time to size repartition topics can grow with the square of this number.</summary>
@@ -22,7 +24,8 @@ internal sealed class Topology
             _byId[subtopology.SubtopologyId] = subtopology;
         }
 
-        _readers = record.Subtopologies.SelectMany(subtopology => GetInputTopics(subtopology).Select(topic => (topic, subtopology.SubtopologyId)))
+        _readers = record.Subtopologies.SelectMany(
+            subtopology => GetInputTopics(subtopology).Select(topic => (topic, subtopology.SubtopologyId)))
             .ToLookup(pair => pair.topic, pair => pair.SubtopologyId, StringComparer.Ordinal);
     }
 
@@ -34,9 +37,13 @@ internal sealed class Topology
 
     /// <summary>The source, repartition and changelog topics, each once.</summary>
     public IEnumerable<string> Topics =>
-        Parts.SelectMany(subtopology => GetInputTopics(subtopology).Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
+        Parts.SelectMany(
+            subtopology => GetInputTopics(subtopology)
+                .Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
 
-    /// <summary>Copies the topology of a heartbeat. Subtopologies, internal topics' settings and changelogs get a fixed order.</summary>
+    /// <summary>
+    /// Copies the topology of a heartbeat. Subtopologies, internal topics' settings and changelogs get a fixed order.
+    /// </summary>
     public static Topology From(StreamsGroupHeartbeatRequest.TopologyStruct sent)
     {
         var subtopologies = sent.Subtopologies
@@ -51,12 +58,14 @@ internal sealed class Topology
         part.SourceTopics.Concat(part.RepartitionSourceTopics.Select(topic => topic.Name));
 
     /// <returns>Nothing for an unknown subtopology.</returns>
-    public IEnumerable<string> InputsOf(string subtopology) => _byId.TryGetValue(subtopology, out var part) ? GetInputTopics(part) : [];
+    public IEnumerable<string> InputsOf(string subtopology) =>
+        _byId.TryGetValue(subtopology, out var part) ? GetInputTopics(part) : [];
 
     /// <summary>The ids of the subtopologies that read a topic.</summary>
     public IEnumerable<string> ReadersOf(string topic) => _readers[topic];
 
-    public bool IsSameAs(Topology other) => StreamsRecords.Encode(Record).AsSpan().SequenceEqual(StreamsRecords.Encode(other.Record));
+    public bool IsSameAs(Topology other) =>
+        StreamsRecords.Encode(Record).AsSpan().SequenceEqual(StreamsRecords.Encode(other.Record));
 
     /// <summary>Says why no cluster could run the topology.</summary>
     /// <returns>Null if it is valid.</returns>
@@ -93,14 +102,15 @@ internal sealed class Topology
     }
 
     /// <summary>
-    /// The partition counts of the repartition topics, before copartitioning. A topic without a count of its own gets the largest among the inputs
-    /// of its writers.
+    /// The partition counts of the repartition topics, before copartitioning. A topic without a count of its own gets
+    /// the largest among the inputs of its writers.
     /// </summary>
     /// <param name="partitionsOf">The partition count of a source topic.</param>
     public Dictionary<string, int> SizeRepartitionTopics(Func<string, int> partitionsOf)
     {
         var sizes = new Dictionary<string, int>(StringComparer.Ordinal);
-        foreach (var topic in Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics).Where(topic => topic.Partitions > 0))
+        foreach (var topic in Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics)
+            .Where(topic => topic.Partitions > 0))
         {
             sizes[topic.Name] = topic.Partitions;
         }

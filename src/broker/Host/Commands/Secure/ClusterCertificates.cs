@@ -29,20 +29,25 @@ internal sealed class ClusterCertificates : IDisposable
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=Milena cluster CA", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(
-            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+            new X509BasicConstraintsExtension(
+                certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         return new ClusterCertificates(request.CreateSelfSigned(now - ClockSkew, now.AddYears(20)));
     }
 
-    /// <exception cref="CryptographicException">The PEM texts are not a certificate with its key, or the certificate is not an authority.</exception>
+    /// <exception cref="CryptographicException">
+    /// The PEM texts are not a certificate with its key, or the certificate is not an authority.
+    /// </exception>
     /// <exception cref="ArgumentException">The key is that of another certificate.</exception>
     public static ClusterCertificates FromPem(string authorityPem, string keyPem)
     {
         var authority = X509Certificate2.CreateFromPem(authorityPem, keyPem);
         if (!IsAuthority(authority))
         {
-            throw new CryptographicException($"it is the certificate of {authority.Subject}, which cannot issue others.");
+            throw new CryptographicException(
+                $"it is the certificate of {authority.Subject}, which cannot issue others.");
         }
 
         return new(authority);
@@ -53,7 +58,8 @@ internal sealed class ClusterCertificates : IDisposable
     public string Issue(string host, DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(new X500DistinguishedName($"CN=\"{host}\""), key, HashAlgorithmName.SHA256);
+        var request =
+            new CertificateRequest(new X500DistinguishedName($"CN=\"{host}\""), key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName("localhost");
         names.AddIpAddress(IPAddress.Loopback);
@@ -68,9 +74,11 @@ internal sealed class ClusterCertificates : IDisposable
 
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(
-            new X509EnhancedKeyUsageExtension([new Oid(ServerAuthentication), new Oid(ClientAuthentication)], critical: false));
+            new X509EnhancedKeyUsageExtension(
+                [new Oid(ServerAuthentication), new Oid(ClientAuthentication)], critical: false));
         request.CertificateExtensions.Add(
-            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+                _authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         var notAfter = now.AddYears(2);
         if (notAfter >= _authority.NotAfter)
         {
@@ -83,13 +91,16 @@ internal sealed class ClusterCertificates : IDisposable
     }
 
     /// <summary>The host that a node's certificate was issued for.</summary>
-    /// <exception cref="CryptographicException">The text is not a node certificate that this authority has issued.</exception>
+    /// <exception cref="CryptographicException">
+    /// The text is not a node certificate that this authority has issued.
+    /// </exception>
     public string ReadHostName(string pem)
     {
         using var certificate = X509Certificate2.CreateFromPem(pem);
         if (IsAuthority(certificate) || !HasIssued(certificate))
         {
-            throw new CryptographicException($"it is the certificate of {certificate.Subject}, and none that this authority has issued for a node.");
+            throw new CryptographicException(
+                $"it is the certificate of {certificate.Subject}, and none that this authority has issued for a node.");
         }
 
         return certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
@@ -114,7 +125,8 @@ internal sealed class ClusterCertificates : IDisposable
     }
 
     private static bool IsAuthority(X509Certificate2 certificate) =>
-        certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(constraints => constraints.CertificateAuthority);
+        certificate.Extensions.OfType<X509BasicConstraintsExtension>()
+            .Any(constraints => constraints.CertificateAuthority);
 
     public void Dispose() => _authority.Dispose();
 }

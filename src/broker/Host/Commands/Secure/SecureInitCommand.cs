@@ -5,7 +5,9 @@ using Milena.Host.Modules;
 
 namespace Milena.Host.Commands.Secure;
 
-/// <summary>Writes the certificates, passwords and settings of a cluster whose nodes and clients log in over TLS.</summary>
+/// <summary>
+/// Writes the certificates, passwords and settings of a cluster whose nodes and clients log in over TLS.
+/// </summary>
 public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimeProvider time) : ICommand
 {
     internal const string AuthorityFile = "ca.pem";
@@ -42,7 +44,8 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
         {
             if (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any())
             {
-                throw new StartupException($"{folder} is not empty: name a new folder. The passwords and certificates in it may be in use.");
+                throw new StartupException(
+                    $"{folder} is not empty: name a new folder. The passwords and certificates in it may be in use.");
             }
 
             Directory.CreateDirectory(folder);
@@ -54,7 +57,8 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
             throw new StartupException($"{folder} cannot be written: {e.Message}");
         }
 
-        var startCommands = hosts.Select((host, index) => $"  milena start --config node-{index + 1}.properties   # {host}");
+        var startCommands = hosts.Select(
+            (host, index) => $"  milena start --config node-{index + 1}.properties   # {host}");
         await terminal.Output.WriteLineAsync($"""
             {folder} has all that a closed cluster needs. Start each node in this folder, on its own machine:
 
@@ -109,7 +113,8 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
 
         if (admin == SecuredCluster.NodeUser)
         {
-            throw new StartupException($"{AdminOption} cannot be '{admin}': the nodes authenticate to each other by this name.");
+            throw new StartupException(
+                $"{AdminOption} cannot be '{admin}': the nodes authenticate to each other by this name.");
         }
     }
 
@@ -122,8 +127,10 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
         await SecretFile.WriteAsync(Path.Combine(folder, AuthorityKeyFile), certificates.AuthorityKeyPem);
         for (var number = 1; number <= hosts.Count; number++)
         {
-            await SecretFile.WriteAsync(Path.Combine(folder, $"node-{number}.pem"), certificates.Issue(hosts[number - 1], now));
-            await SecretFile.WriteAsync(Path.Combine(folder, $"node-{number}.properties"), cluster.NodeProperties(number));
+            await SecretFile.WriteAsync(
+                Path.Combine(folder, $"node-{number}.pem"), certificates.Issue(hosts[number - 1], now));
+            await SecretFile.WriteAsync(
+                Path.Combine(folder, $"node-{number}.properties"), cluster.NodeProperties(number));
         }
 
         await SecretFile.WriteAsync(Path.Combine(folder, "client.properties"), cluster.ClientProperties(authority));

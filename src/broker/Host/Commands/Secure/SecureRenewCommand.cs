@@ -23,7 +23,8 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
         var folder = Path.GetFullPath(new Arguments(arguments).TheWord("FOLDER"));
         var authorityFile = Path.Combine(folder, SecureInitCommand.AuthorityFile);
         var authorityKey = await ReadPemAsync(Path.Combine(folder, SecureInitCommand.AuthorityKeyFile));
-        using var certificates = ParsePem(authorityFile, await ReadPemAsync(authorityFile), pem => ClusterCertificates.FromPem(pem, authorityKey));
+        using var certificates = ParsePem(
+            authorityFile, await ReadPemAsync(authorityFile), pem => ClusterCertificates.FromPem(pem, authorityKey));
         var files = Directory.GetFiles(folder, "node-*.pem").Order(StringComparer.Ordinal).ToList();
         if (files.Count == 0)
         {

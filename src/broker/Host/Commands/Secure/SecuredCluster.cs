@@ -4,7 +4,9 @@ using Milena.Host.Modules;
 
 namespace Milena.Host.Commands.Secure;
 
-/// <summary>The settings of a cluster whose nodes and clients log in over TLS. Nodes on one host get ports of their own.</summary>
+/// <summary>
+/// The settings of a cluster whose nodes and clients log in over TLS. Nodes on one host get ports of their own.
+/// </summary>
 internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, IReadOnlyList<ServicePort> ports)
 {
     /// <summary>The user that nodes log in as, to each other.</summary>
@@ -36,7 +38,8 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     public string NodeProperties(int number)
     {
         var index = number - 1;
-        var serviceAddresses = ports.Select(port => $"{port.Setting}={GetAddress(index, port.DefaultPort, ServicePortStep)}");
+        var serviceAddresses = ports.Select(
+            port => $"{port.Setting}={GetAddress(index, port.DefaultPort, ServicePortStep)}");
         var connectorSettings = ports.Any(port => port.Key == "connect") ? ConnectorFiles : "";
         var replicationFactor = Math.Min(hosts.Count, 3);
         return $"""
@@ -89,7 +92,8 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
         """;
 
     /// <summary>
-    /// For librdkafka, on which Confluent's clients for .NET, Python and Go are built. Uses PLAIN, because its SCRAM is refused before version 2.6.1.
+    /// For librdkafka, on which Confluent's clients for .NET, Python and Go are built. Uses PLAIN, because its SCRAM is
+    /// refused before version 2.6.1.
     /// </summary>
     public string NativeProperties(string authority) => $"""
         bootstrap.servers={BootstrapServers}
@@ -111,5 +115,6 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     private int CountEarlierNodesOnHost(int index) => hosts.Take(index).Count(host => host == hosts[index]);
 
     /// <summary>Uses only letters and digits, which need no escaping in settings or shells.</summary>
-    private static string GeneratePassword() => RandomNumberGenerator.GetString("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789", 24);
+    private static string GeneratePassword() =>
+        RandomNumberGenerator.GetString("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789", 24);
 }

@@ -31,7 +31,8 @@ internal sealed class HoconFile
     /// <summary>Writes a value in the plainest syntax, which Akka's parser reads correctly.</summary>
     public static string Render(Value value) => value switch
     {
-        Value.Object block => $"{{\n{string.Concat(block.Fields.Select(field => $"{Quote(field.Key)} = {Render(field.Value)}\n"))}}}",
+        Value.Object block =>
+            $"{{\n{string.Concat(block.Fields.Select(field => $"{Quote(field.Key)} = {Render(field.Value)}\n"))}}}",
         Value.Array array => $"[{string.Join(",", array.Items.Select(Render))}]",
         Value.Scalar { Text: { } text } => Quote(text),
         _ => "null",
@@ -43,7 +44,10 @@ internal sealed class HoconFile
         return new FormatException($"line {place.Line}, column {place.Column}: {message}");
     }
 
-    /// <summary>The settings within a block. Keys are joined with dots, and the items of an array with commas. Null sets nothing.</summary>
+    /// <summary>
+    /// The settings within a block. Keys are joined with dots, and the items of an array with commas. Null sets
+    /// nothing.
+    /// </summary>
     /// <exception cref="FormatException">An array has an item that is no text.</exception>
     public IEnumerable<KeyValuePair<string, string>> Flatten(Value.Object block)
     {

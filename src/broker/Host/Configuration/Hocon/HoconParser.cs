@@ -110,7 +110,9 @@ internal sealed class HoconParser
         {
             if (key[0].StartsWith("include ", StringComparison.Ordinal))
             {
-                throw new HoconException(start, "include is not supported. Put the settings into this file, or give them in the environment.");
+                throw new HoconException(
+                    start,
+                    "include is not supported. Put the settings into this file, or give them in the environment.");
             }
 
             throw new HoconException(start, "An '=' is missing between this key and its value.");
@@ -150,7 +152,8 @@ internal sealed class HoconParser
             if (part is Part.Object block)
             {
                 assignments.Add(field with { Parts = [empty] });
-                assignments.AddRange(block.Fields.Select(inner => inner with { Path = [.. field.Path, .. inner.Path] }));
+                assignments.AddRange(
+                    block.Fields.Select(inner => inner with { Path = [.. field.Path, .. inner.Path] }));
             }
             else
             {
@@ -241,7 +244,9 @@ internal sealed class HoconParser
         var path = ReadPath();
         if (!_scanner.TryTake("}"))
         {
-            throw new HoconException(start, "This substitution is not closed. A reference to a provider needs quotes: \"${file:PATH:KEY}\".");
+            throw new HoconException(
+                start,
+                "This substitution is not closed. A reference to a provider needs quotes: \"${file:PATH:KEY}\".");
         }
 
         return new Part.Substitution(start, path, isOptional);

@@ -1,14 +1,20 @@
 namespace Milena.Host.Configuration.Hocon;
 
-/// <summary>Applies the assignments of a file in their order: fills in substitutions, joins the parts of values, and merges objects.</summary>
+/// <summary>
+/// Applies the assignments of a file in their order: fills in substitutions, joins the parts of values, and merges
+/// objects.
+/// </summary>
 /// <param name="findVariable">The environment, for a substitution that the file does not define.</param>
 /// <param name="replaced">Receives each value that a later assignment discards, and that assignment's value.</param>
-internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<string, string?> findVariable, Action<Value, Value> replaced)
+internal sealed class HoconResolver(
+    IReadOnlyList<Assignment> assignments, Func<string, string?> findVariable, Action<Value, Value> replaced)
 {
     private readonly Dictionary<Assignment, Value?> _values = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<Assignment> _resolving = new(ReferenceEqualityComparer.Instance);
 
-    /// <exception cref="HoconException">A substitution has no value, or the parts of a value do not go together.</exception>
+    /// <exception cref="HoconException">
+    /// A substitution has no value, or the parts of a value do not go together.
+    /// </exception>
     public Value.Object Resolve() => ApplyAssignments(assignments, 0, reportsReplaced: true);
 
     private Value.Object ApplyAssignments(IEnumerable<Assignment> fields, int position, bool reportsReplaced)
@@ -41,7 +47,9 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         return nested;
     }
 
-    /// <param name="overrides">Whether the later value has a substitution, which is the usual way to replace a value of the same key.</param>
+    /// <param name="overrides">
+    /// Whether the later value has a substitution, which is the usual way to replace a value of the same key.
+    /// </param>
     private Value MergeValues(Value earlier, Value later, bool reportsReplaced, bool overrides = false)
     {
         if (earlier is not Value.Object first || later is not Value.Object second)
@@ -58,7 +66,9 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         var fields = new OrderedDictionary<string, Value>(first.Fields);
         foreach (var (name, value) in second.Fields)
         {
-            fields[name] = fields.TryGetValue(name, out var old) ? MergeValues(old, value, reportsReplaced, overrides) : value;
+            fields[name] = fields.TryGetValue(name, out var old)
+                ? MergeValues(old, value, reportsReplaced, overrides)
+                : value;
         }
 
         return first with { Fields = fields };
@@ -72,7 +82,8 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
             _resolving.Add(field);
             if (_resolving.Count > HoconParser.MaxDepth)
             {
-                throw new HoconException(field.Position, $"More than {HoconParser.MaxDepth} substitutions wait for each other.");
+                throw new HoconException(
+                    field.Position, $"More than {HoconParser.MaxDepth} substitutions wait for each other.");
             }
 
             value = ConcatenateParts(field.Parts, field.Position);
@@ -120,14 +131,16 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         }
 
         throw new HoconException(
-            position, "The value of this key mixes text, arrays and blocks. Give each setting its own line, and put quotes around brackets.");
+            position,
+            "The value of this key mixes text, arrays and blocks. Give each setting its own line, and put quotes around brackets.");
     }
 
     private Value? ResolvePart(Part part, int position) => part switch
     {
         Part.Literal literal => new Value.Scalar(position, literal.Text),
         Part.Blanks blanks => new Value.Scalar(position, blanks.Text),
-        Part.Array array => new Value.Array(position, [.. array.Items.Select(item => ConcatenateParts(item, position)).OfType<Value>()]),
+        Part.Array array => new Value.Array(
+            position, [.. array.Items.Select(item => ConcatenateParts(item, position)).OfType<Value>()]),
         Part.Object block => ApplyAssignments(block.Fields, position, reportsReplaced: false),
         _ => ResolveSubstitution((Part.Substitution)part),
     };
@@ -138,7 +151,8 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         var relevant = assignments.Where(field => IsEitherPrefixOfOther(field.Path, path)).ToList();
         if (relevant.Exists(field => field.Path.Length > path.Length && _resolving.Contains(field)))
         {
-            throw new HoconException(substitution.Position, "This substitution refers to a block that needs its value.");
+            throw new HoconException(
+                substitution.Position, "This substitution refers to a block that needs its value.");
         }
 
         // A field that refers to itself sees the value that it had before.
@@ -156,7 +170,8 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
 
         if (value is null && !substitution.IsOptional)
         {
-            throw new HoconException(substitution.Position, "Neither this file nor the environment has a value for this substitution.");
+            throw new HoconException(
+                substitution.Position, "Neither this file nor the environment has a value for this substitution.");
         }
 
         return value;

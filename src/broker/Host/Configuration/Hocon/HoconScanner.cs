@@ -120,7 +120,8 @@ internal sealed class HoconScanner(string text)
         {
             if (IsAtEnd || Next == '\n')
             {
-                throw new HoconException(start, "This quote is not closed on its line. A value of several lines needs triple quotes.");
+                throw new HoconException(
+                    start, "This quote is not closed on its line. A value of several lines needs triple quotes.");
             }
 
             if (Next == '\\')

@@ -1,6 +1,8 @@
 namespace Milena.Host.Configuration.Hocon;
 
-/// <summary>One <c>path = value</c> of a file. A block is an empty object, followed by the assignments within it.</summary>
+/// <summary>
+/// One <c>path = value</c> of a file. A block is an empty object, followed by the assignments within it.
+/// </summary>
 /// <param name="Position">The index of the key in the text.</param>
 /// <param name="Parts">The parts that are concatenated to form the value.</param>
 internal sealed record Assignment(int Position, string[] Path, IReadOnlyList<Part> Parts);

@@ -4,7 +4,10 @@ namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>The goal of a balancing plan.</summary>
 /// <param name="Leaving">The brokers that must be emptied.</param>
-/// <param name="Even">Whether to even out replicas and leaders among the other brokers, and to replace brokers that are no longer registered.</param>
+/// <param name="Even">
+/// Whether to even out replicas and leaders among the other brokers, and to replace brokers that are no longer
+/// registered.
+/// </param>
 public sealed record BalanceGoal(ImmutableSortedSet<int> Leaving, bool Even)
 {
     /// <summary>Brokers that keep their replicas and receive no new ones.</summary>
@@ -17,7 +20,8 @@ public sealed record BalanceGoal(ImmutableSortedSet<int> Leaving, bool Even)
 /// <summary>A planned change of one partition: other replicas, or the same replicas in another order.</summary>
 /// <param name="From">The replicas at the time of planning.</param>
 /// <param name="To">The new replicas: as many as before, the preferred leader first.</param>
-public sealed record PartitionMove(Guid TopicId, string Topic, int Partition, ImmutableArray<int> From, ImmutableArray<int> To)
+public sealed record PartitionMove(
+    Guid TopicId, string Topic, int Partition, ImmutableArray<int> From, ImmutableArray<int> To)
 {
     /// <summary>Whether records have to be copied.</summary>
     public bool Copies => To.Any(id => !From.Contains(id));

@@ -3,22 +3,29 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Plans the partition moves that empty decommissioned brokers and even out the others. Pure and deterministic.</summary>
+/// <summary>
+/// Plans the partition moves that empty decommissioned brokers and even out the others. Pure and deterministic.
+/// </summary>
 /// <remarks>
-/// Goals, by priority: a decommissioned broker keeps no replica; no partition spans fewer racks than before, unless that broker
-/// was the last of its rack; replicas are even among the brokers that can take some, within <see cref="Tolerance"/>; so are
-/// preferred leaders. No partition moves twice, and a partition that is being reassigned or has no leader does not move. Planning
-/// again on the result of a plan gives no moves. The planner counts replicas, not bytes.
+/// Goals, by priority: a decommissioned broker keeps no replica; no partition spans fewer racks than before, unless
+/// that broker was the last of its rack; replicas are even among the brokers that can take some, within
+/// <see cref="Tolerance"/>; so are preferred leaders. No partition moves twice, and a partition that is being
+/// reassigned or has no leader does not move. Planning again on the result of a plan gives no moves. The planner counts
+/// replicas, not bytes.
 /// </remarks>
 public static class BalancePlanner
 {
-    /// <summary>Brokers that differ by at most this fraction of the mean count as even. A smaller difference is not worth moving data.</summary>
+    /// <summary>
+    /// Brokers that differ by at most this fraction of the mean count as even. A smaller difference is not worth moving
+    /// data.
+    /// </summary>
     private const double TolerancePart = 0.05;
 
     public static ImmutableArray<PartitionMove> Plan(MetadataImage image, BalanceGoal goal)
     {
         var map = new ReplicaMap(image, goal);
-        foreach (var partition in map.Partitions.Where(partition => Array.Exists(partition.Replicas, broker => map.IsLeaving[broker])))
+        foreach (var partition in map.Partitions.Where(
+            partition => Array.Exists(partition.Replicas, broker => map.IsLeaving[broker])))
         {
             MoveOffLeavingBrokers(map, partition);
         }
@@ -44,8 +51,8 @@ public static class BalancePlanner
     public static int Tolerance(int total, int brokers) => Math.Max(1, (int)(total * TolerancePart / brokers));
 
     /// <summary>
-    /// Moves all of the partition's replicas off leaving brokers. If there are too few other brokers it moves none: a partial
-    /// move would not finish the job.
+    /// Moves all of the partition's replicas off leaving brokers. If there are too few other brokers it moves none: a
+    /// partial move would not finish the job.
     /// </summary>
     private static void MoveOffLeavingBrokers(ReplicaMap map, ReplicaMap.Place partition)
     {
@@ -70,7 +77,8 @@ public static class BalancePlanner
 
         if (lostLeader)
         {
-            // Prefer a replica that already has the records, if there is one. Those replicas are at the start of the list.
+            // Prefer a replica that already has the records, if there is one. Those replicas are at the start of the
+            // list.
             var kept = staying.Count - leavingCount;
             var candidates = staying.Take(kept > 0 ? kept : leavingCount);
             // This partition is already counted for its first replica, and must not count against it.
@@ -107,7 +115,8 @@ public static class BalancePlanner
     }
 
     /// <summary>
-    /// Moves replicas from the fullest to the emptiest broker, as long as two brokers differ by more than the tolerance and a replica can move.
+    /// Moves replicas from the fullest to the emptiest broker, as long as two brokers differ by more than the tolerance
+    /// and a replica can move.
     /// </summary>
     private static bool BalanceReplicas(ReplicaMap map, int tolerance)
     {
@@ -133,7 +142,12 @@ public static class BalancePlanner
         return moved;
     }
 
-    private static int PickSource(ReplicaMap map, int target, int tolerance, Dictionary<(int, int), int> searchPositions, List<ReplicaMap.Place>[] lists)
+    private static int PickSource(
+        ReplicaMap map,
+        int target,
+        int tolerance,
+        Dictionary<(int, int), int> searchPositions,
+        List<ReplicaMap.Place>[] lists)
     {
         var best = -1;
         foreach (var broker in map.Targets)
@@ -149,7 +163,12 @@ public static class BalancePlanner
         return best;
     }
 
-    private static bool TryMoveReplica(ReplicaMap map, int source, int target, List<ReplicaMap.Place> list, Dictionary<(int, int), int> searchPositions)
+    private static bool TryMoveReplica(
+        ReplicaMap map,
+        int source,
+        int target,
+        List<ReplicaMap.Place> list,
+        Dictionary<(int, int), int> searchPositions)
     {
         for (var next = searchPositions.GetValueOrDefault((source, target)); next < list.Count; next++)
         {
@@ -194,7 +213,9 @@ public static class BalancePlanner
         return lists;
     }
 
-    /// <summary>Where a preferred leader has too many partitions, prefers the replica with the fewest instead.</summary>
+    /// <summary>
+    /// Where a preferred leader has too many partitions, prefers the replica with the fewest instead.
+    /// </summary>
     private static bool BalancePreferredLeaders(ReplicaMap map, int tolerance)
     {
         var moved = false;

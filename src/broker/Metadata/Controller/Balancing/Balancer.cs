@@ -5,18 +5,20 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Empties decommissioned brokers and evens out the others after a broker has joined, a few partitions at a time. No I/O, no clock of its own.
+/// Empties decommissioned brokers and evens out the others after a broker has joined, a few partitions at a time. No
+/// I/O, no clock of its own.
 /// </summary>
 /// <remarks>
-/// Lives as long as one controller, and remembers the moves that this controller started. A plan is kept until all its moves have started or the
-/// brokers change. Each move is checked again before it starts.
+/// Lives as long as one controller, and remembers the moves that this controller started. A plan is kept until all its
+/// moves have started or the brokers change. Each move is checked again before it starts.
 /// </remarks>
 /// <param name="clock">A monotonic clock with any origin.</param>
 /// <param name="log">Receives messages for the operator, one sentence each.</param>
 public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
 {
     /// <summary>
-    /// The pause after an empty plan, because an obstacle seldom disappears at once. A broker that joins, leaves or is decommissioned ends the pause.
+    /// The pause after an empty plan, because an obstacle seldom disappears at once. A broker that joins, leaves or is
+    /// decommissioned ends the pause.
     /// </summary>
     private static readonly TimeSpan PlanPause = TimeSpan.FromSeconds(10);
 
@@ -53,19 +55,22 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             records = LeaderDrain.MoveLeadersAway(image, context, leaving, MaxReordered);
         }
 
-        return records.Count == 0 ? StartPlannedMoves(image, changes, UpdateGoal(image, leaving, now), progress, now) : records;
+        return records.Count == 0
+            ? StartPlannedMoves(image, changes, UpdateGoal(image, leaving, now), progress, now)
+            : records;
     }
 
     /// <summary>
-    /// Evens out only when all brokers have been present for a while, and only once per change of brokers. Neither a broker that
-    /// is down nor a new topic should cause a move.
+    /// Evens out only when all brokers have been present for a while, and only once per change of brokers. Neither a
+    /// broker that is down nor a new topic should cause a move.
     /// </summary>
     private BalanceGoal UpdateGoal(MetadataImage image, ImmutableSortedSet<int> leaving, TimeSpan now)
     {
         var settled = _uptimes.GetBrokersPresentSince(now - BalancerSettings.Settle(image));
         var staying = image.Brokers.Keys.Where(id => !leaving.Contains(id)).ToList();
         _membership = string.Join(' ',
-            staying.Select(id => $"{id}@{settled.GetValueOrDefault(id, -1)}{(image.Brokers[id].IsCordoned ? " cordoned" : "")}"));
+            staying.Select(
+                id => $"{id}@{settled.GetValueOrDefault(id, -1)}{(image.Brokers[id].IsCordoned ? " cordoned" : "")}"));
         var isEnabled = BalancerSettings.IsEnabled(image);
         if (!isEnabled)
         {
@@ -88,7 +93,11 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     }
 
     private List<IMessage> StartPlannedMoves(
-        MetadataImage image, PartitionChanges changes, BalanceGoal goal, ImmutableArray<DecommissionProgress> progress, TimeSpan now)
+        MetadataImage image,
+        PartitionChanges changes,
+        BalanceGoal goal,
+        ImmutableArray<DecommissionProgress> progress,
+        TimeSpan now)
     {
         if (!goal.Even && progress.All(broker => broker.IsEmpty))
         {
@@ -101,7 +110,9 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         }
 
         var records = new List<IMessage>();
-        var freeSlots = _planned.Count == 0 ? 0 : BalancerSettings.PartitionsInFlight(image) - CountRunningReassignments(image);
+        var freeSlots = _planned.Count == 0
+            ? 0
+            : BalancerSettings.PartitionsInFlight(image) - CountRunningReassignments(image);
         while (freeSlots > 0 && records.Count < MaxReordered && _planned.TryDequeue(out var move))
         {
             if (TryStartMove(image, changes, goal, move) is { } record)
@@ -136,7 +147,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     }
 
     /// <returns>Null if the partition has changed since the move was planned.</returns>
-    private PartitionChangeRecord? TryStartMove(MetadataImage image, PartitionChanges changes, BalanceGoal goal, PartitionMove move)
+    private PartitionChangeRecord? TryStartMove(
+        MetadataImage image, PartitionChanges changes, BalanceGoal goal, PartitionMove move)
     {
         if (image.FindTopic(move.TopicId) is not { } topic || topic.Find(move.Partition) is not { } partition)
         {
@@ -144,7 +156,9 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         }
 
         var isAsPlanned = partition.Replicas.SequenceEqual(move.From) && !Reassignment.IsInProgress(partition);
-        if (!isAsPlanned || partition.Leader == PartitionRegistration.NoLeader || goal.IsHeld(move.TopicId, move.Partition))
+        if (!isAsPlanned
+            || partition.Leader == PartitionRegistration.NoLeader
+            || goal.IsHeld(move.TopicId, move.Partition))
         {
             return null;
         }
@@ -160,8 +174,9 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     }
 
     /// <summary>
-    /// Counts the running reassignments, including an operator's, because they share the network. A reassignment that waits for an absent broker uses
-    /// no network and may wait forever. It counts only if this controller started it, because the controller cancels its own in time.
+    /// Counts the running reassignments, including an operator's, because they share the network. A reassignment that
+    /// waits for an absent broker uses no network and may wait forever. It counts only if this controller started it,
+    /// because the controller cancels its own in time.
     /// </summary>
     private int CountRunningReassignments(MetadataImage image)
     {
@@ -211,7 +226,8 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             var (state, sentence) = broker switch
             {
                 { IsEmpty: true } =>
-                    ("empty", $"Broker {broker.BrokerId} holds no replica any more: it can be stopped and unregistered"),
+                    ("empty",
+                        $"Broker {broker.BrokerId} holds no replica any more: it can be stopped and unregistered"),
                 { IsStuck: true } =>
                     ("stuck",
                         $"Broker {broker.BrokerId} cannot be emptied of its last {broker.Replicas} replicas: {string.Join("; ", broker.Reasons)}"),

@@ -4,10 +4,13 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Tracks the moves that this controller's balancer started. All other moves are an operator's and are left alone.</summary>
+/// <summary>
+/// Tracks the moves that this controller's balancer started. All other moves are an operator's and are left alone.
+/// </summary>
 /// <remarks>
-/// If an operator cancels or redirects a move, it is forgotten and its partition is left alone for <see cref="Respect"/>. A move is cancelled here if
-/// its new broker is unregistered, decommissioned, or absent for <see cref="Timeout"/>. The next controller treats these moves as an operator's.
+/// If an operator cancels or redirects a move, it is forgotten and its partition is left alone for
+/// <see cref="Respect"/>. A move is cancelled here if its new broker is unregistered, decommissioned, or absent for
+/// <see cref="Timeout"/>. The next controller treats these moves as an operator's.
 /// </remarks>
 internal sealed class BalancerMoves
 {
@@ -32,8 +35,12 @@ internal sealed class BalancerMoves
     public bool IsHeld(Guid topicId, int partition) => _heldUntil.ContainsKey((topicId, partition));
 
     /// <summary>Checks the state of each move.</summary>
-    /// <returns>The records that cancel moves that cannot finish, and a log message for each move that was cancelled or redirected.</returns>
-    public (List<IMessage> Records, List<string> Notes) ReconcileMoves(MetadataImage image, PartitionChanges changes, TimeSpan now)
+    /// <returns>
+    /// The records that cancel moves that cannot finish, and a log message for each move that was cancelled or
+    /// redirected.
+    /// </returns>
+    public (List<IMessage> Records, List<string> Notes) ReconcileMoves(
+        MetadataImage image, PartitionChanges changes, TimeSpan now)
     {
         var records = new List<IMessage>();
         var notes = new List<string>();
@@ -54,8 +61,9 @@ internal sealed class BalancerMoves
             {
                 _moves.Remove(key);
                 _heldUntil[key] = now + Respect;
-                notes.Add($"{tracked.Move.Topic}-{tracked.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
-                    + $"it stays so for {Respect.TotalMinutes} minutes");
+                notes.Add(
+                    $"{tracked.Move.Topic}-{tracked.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
+                        + $"it stays so for {Respect.TotalMinutes} minutes");
             }
             else if (ShouldCancelMove(image, key, tracked, now)
                 && Reassignment.Cancel(partition) is { } before
@@ -63,8 +71,9 @@ internal sealed class BalancerMoves
             {
                 _moves.Remove(key);
                 records.Add(record);
-                notes.Add($"{tracked.Move.Topic}-{tracked.Move.Partition}: called off, since one of the brokers {string.Join(',', tracked.Adding)} "
-                    + "is gone, or has been away for too long");
+                notes.Add(
+                    $"{tracked.Move.Topic}-{tracked.Move.Partition}: called off, since one of the brokers {string.Join(',', tracked.Adding)} "
+                        + "is gone, or has been away for too long");
             }
         }
 
@@ -98,5 +107,6 @@ internal sealed class BalancerMoves
     private static bool HasPlannedTarget(PartitionRegistration partition, Own tracked) =>
         AreSameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], tracked.Move.To);
 
-    private static bool AreSameBrokers(ImmutableArray<int> one, ImmutableArray<int> other) => one.Length == other.Length && one.All(other.Contains);
+    private static bool AreSameBrokers(ImmutableArray<int> one, ImmutableArray<int> other) =>
+        one.Length == other.Length && one.All(other.Contains);
 }

@@ -3,8 +3,13 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Since when each broker has been in the cluster without a break, as far as this controller has seen.</summary>
-/// <remarks>A new controller treats all brokers as just joined, so that it does not start balancing while brokers still join and leave.</remarks>
+/// <summary>
+/// Since when each broker has been in the cluster without a break, as far as this controller has seen.
+/// </summary>
+/// <remarks>
+/// A new controller treats all brokers as just joined, so that it does not start balancing while brokers still join and
+/// leave.
+/// </remarks>
 internal sealed class BrokerUptimes
 {
     private readonly Dictionary<int, (long Epoch, TimeSpan Since)> _present = [];
@@ -13,7 +18,11 @@ internal sealed class BrokerUptimes
     public void TrackPresence(MetadataImage image, TimeSpan now)
     {
         foreach (var id in _present.Keys
-            .Where(id => !image.Brokers.TryGetValue(id, out var broker) || !IsPresent(broker) || broker.Epoch != _present[id].Epoch).ToList())
+            .Where(
+                id => !image.Brokers.TryGetValue(id, out var broker)
+                    || !IsPresent(broker)
+                    || broker.Epoch != _present[id].Epoch)
+            .ToList())
         {
             _present.Remove(id);
         }
@@ -26,7 +35,8 @@ internal sealed class BrokerUptimes
 
     /// <summary>The brokers that have been present since that time or longer, each with its broker epoch.</summary>
     public ImmutableSortedDictionary<int, long> GetBrokersPresentSince(TimeSpan time) =>
-        _present.Where(pair => pair.Value.Since <= time).ToImmutableSortedDictionary(pair => pair.Key, pair => pair.Value.Epoch);
+        _present.Where(pair => pair.Value.Since <= time)
+            .ToImmutableSortedDictionary(pair => pair.Key, pair => pair.Value.Epoch);
 
     public static bool IsPresent(BrokerRegistration broker) => !broker.Fenced && !broker.InControlledShutdown;
 }

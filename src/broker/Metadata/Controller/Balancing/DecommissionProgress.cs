@@ -5,12 +5,15 @@ namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>How far the decommissioning of one broker has come in an image.</summary>
 /// <param name="Replicas">The replicas that the broker still holds.</param>
-/// <param name="Moving">Of those, the replicas whose partition is being reassigned, by the balancer or by an operator.</param>
+/// <param name="Moving">
+/// Of those, the replicas whose partition is being reassigned, by the balancer or by an operator.
+/// </param>
 /// <param name="Homeless">Of those, the replicas that no other broker can take.</param>
 /// <param name="Leaderless">Of those, the replicas whose partition has no leader to copy from.</param>
 /// <param name="Targets">How many brokers can take replicas.</param>
 /// <param name="AtOnce">How many partitions the controller moves at a time.</param>
-public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving, int Homeless, int Leaderless, int Targets, int AtOnce)
+public sealed record DecommissionProgress(
+    int BrokerId, int Replicas, int Moving, int Homeless, int Leaderless, int Targets, int AtOnce)
 {
     public bool IsEmpty => Replicas == 0;
 
@@ -31,9 +34,13 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
             return [];
         }
 
-        var targetBrokers = image.Brokers.Values.Where(broker => PartitionAssignment.AcceptsReplicas(image, broker)).Select(broker => broker.Id).ToHashSet();
+        var targetBrokers = image.Brokers.Values.Where(broker => PartitionAssignment.AcceptsReplicas(image, broker))
+            .Select(broker => broker.Id)
+            .ToHashSet();
         var found = leaving.ToDictionary(
-            id => id, id => new DecommissionProgress(id, 0, 0, 0, 0, targetBrokers.Count, BalancerSettings.PartitionsInFlight(image)));
+            id => id,
+            id => new DecommissionProgress(
+                id, 0, 0, 0, 0, targetBrokers.Count, BalancerSettings.PartitionsInFlight(image)));
         foreach (var topic in image.TopicsById.Values)
         {
             foreach (var partition in topic.Partitions)
@@ -51,7 +58,8 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
         return [.. leaving.Select(id => found[id])];
     }
 
-    private DecommissionProgress CountPartition(PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> targetBrokers)
+    private DecommissionProgress CountPartition(
+        PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> targetBrokers)
     {
         var counted = this with { Replicas = Replicas + 1 };
         if (Reassignment.IsInProgress(partition))

@@ -4,15 +4,18 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>Moves leaders off a decommissioned broker before its replicas: this copies no data and relieves the broker at once.</summary>
+/// <summary>
+/// Moves leaders off a decommissioned broker before its replicas: this copies no data and relieves the broker at once.
+/// </summary>
 internal static class LeaderDrain
 {
     /// <summary>
-    /// Where a leaving broker is the leader or preferred leader, hands the partition to an in-sync replica that stays. Leaving
-    /// brokers move to the end of the replica list.
+    /// Where a leaving broker is the leader or preferred leader, hands the partition to an in-sync replica that stays.
+    /// Leaving brokers move to the end of the replica list.
     /// </summary>
     /// <param name="max">The most changes in one round, so that not all leaders move at once.</param>
-    public static List<IMessage> MoveLeadersAway(MetadataImage image, ControllerContext context, ImmutableSortedSet<int> leaving, int max)
+    public static List<IMessage> MoveLeadersAway(
+        MetadataImage image, ControllerContext context, ImmutableSortedSet<int> leaving, int max)
     {
         var changes = context.Changes(image, id => !leaving.Contains(id));
         var records = new List<IMessage>();
@@ -44,9 +47,13 @@ internal static class LeaderDrain
         return records;
     }
 
-    private static ImmutableArray<int> OrderLeavingBrokersLast(PartitionRegistration partition, ImmutableSortedSet<int> leaving) =>
+    private static ImmutableArray<int> OrderLeavingBrokersLast(
+        PartitionRegistration partition, ImmutableSortedSet<int> leaving) =>
         [.. partition.Replicas.Where(id => !leaving.Contains(id)), .. partition.Replicas.Where(leaving.Contains)];
 
     private static bool MayLead(MetadataImage image, PartitionRegistration partition, int id) =>
-        image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced && !broker.InControlledShutdown && image.HasOnlineReplica(partition, id);
+        image.Brokers.TryGetValue(id, out var broker)
+        && !broker.Fenced
+        && !broker.InControlledShutdown
+        && image.HasOnlineReplica(partition, id);
 }

@@ -4,13 +4,15 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Gives a returning broker the leadership of its preferred partitions back as soon as it is in sync everywhere. Until then other brokers lead in its
-/// place, and if one of them leads everything, its next failure stops all clients at once.
+/// Gives a returning broker the leadership of its preferred partitions back as soon as it is in sync everywhere. Until
+/// then other brokers lead in its place, and if one of them leads everything, its next failure stops all clients at
+/// once.
 /// </summary>
 /// <remarks>
-/// Governed by <c>auto.leader.rebalance.enable</c>. A broker that is not in sync within <c>leader.imbalance.check.interval.seconds</c> is left to the
-/// periodic rebalance. A broker that leaves again soon waits twice as long the next time, because each failure interrupts the partitions that it
-/// leads. Lives as long as one controller. No clock of its own.
+/// Governed by <c>auto.leader.rebalance.enable</c>. A broker that is not in sync within
+/// <c>leader.imbalance.check.interval.seconds</c> is left to the periodic rebalance. A broker that leaves again soon
+/// waits twice as long the next time, because each failure interrupts the partitions that it leads. Lives as long as
+/// one controller. No clock of its own.
 /// </remarks>
 /// <param name="clock">A monotonic clock with any origin.</param>
 public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
@@ -36,7 +38,8 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
             return [];
         }
 
-        var due = _stays.Values.Where(stay => stay is { IsHere: true, IsSettled: false } && now - stay.Since >= stay.Wait)
+        var due = _stays.Values.Where(
+            stay => stay is { IsHere: true, IsSettled: false } && now - stay.Since >= stay.Wait)
             .ToDictionary(stay => stay.BrokerId);
         if (due.Count == 0)
         {
@@ -53,8 +56,11 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
         return [.. records.Take(MaxReturned)];
     }
 
-    /// <summary>Finds the leader changes. Removes brokers that are not yet in sync everywhere from <paramref name="due"/>.</summary>
-    private static List<IMessage> FindLeaderChanges(MetadataImage image, PartitionChanges changes, Dictionary<int, Stay> due)
+    /// <summary>
+    /// Finds the leader changes. Removes brokers that are not yet in sync everywhere from <paramref name="due"/>.
+    /// </summary>
+    private static List<IMessage> FindLeaderChanges(
+        MetadataImage image, PartitionChanges changes, Dictionary<int, Stay> due)
     {
         var found = new List<(int BrokerId, IMessage Record)>();
         foreach (var topic in image.TopicsById.Values)
@@ -111,7 +117,9 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
     private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     private static bool IsHere(MetadataImage image, Stay stay) =>
-        image.Brokers.TryGetValue(stay.BrokerId, out var broker) && broker.Epoch == stay.Epoch && BrokerUptimes.IsPresent(broker);
+        image.Brokers.TryGetValue(stay.BrokerId, out var broker)
+        && broker.Epoch == stay.Epoch
+        && BrokerUptimes.IsPresent(broker);
 
     /// <summary>One uninterrupted presence of a broker.</summary>
     private sealed class Stay(int brokerId, long epoch, TimeSpan since, TimeSpan wait)
@@ -127,12 +135,16 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
 
         public bool IsHere { get; set; } = true;
 
-        /// <summary>False if the broker was present before this controller started, so that the length of its stay is unknown.</summary>
+        /// <summary>
+        /// False if the broker was present before this controller started, so that the length of its stay is unknown.
+        /// </summary>
         public required bool IsSeenToCome { get; init; }
 
         public bool WasShort { get; set; }
 
-        /// <summary>The broker has taken back the leaderships that it could, or is left to the periodic rebalance.</summary>
+        /// <summary>
+        /// The broker has taken back the leaderships that it could, or is left to the periodic rebalance.
+        /// </summary>
         public bool IsSettled { get; set; }
     }
 }

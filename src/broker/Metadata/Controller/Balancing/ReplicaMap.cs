@@ -3,8 +3,14 @@ using Milena.Metadata.Image;
 
 namespace Milena.Metadata.Controller.Balancing;
 
-/// <summary>The planner's mutable model of which broker holds which replicas. Brokers are numbered from 0 in the order of their ids.</summary>
-/// <remarks>A partition that is being reassigned counts at its target. It must not move again, so it is not among <see cref="Partitions"/>.</remarks>
+/// <summary>
+/// The planner's mutable model of which broker holds which replicas. Brokers are numbered from 0 in the order of their
+/// ids.
+/// </summary>
+/// <remarks>
+/// A partition that is being reassigned counts at its target. It must not move again, so it is not among
+/// <see cref="Partitions"/>.
+/// </remarks>
 internal sealed class ReplicaMap
 {
     private readonly ImmutableArray<int> _ids;
@@ -13,9 +19,14 @@ internal sealed class ReplicaMap
     public ReplicaMap(MetadataImage image, BalanceGoal goal)
     {
         _ids = [.. image.Brokers.Keys.Union(ListReplicaBrokers(image)).Order()];
-        var racks = image.Brokers.Values.Select(broker => broker.Rack ?? "").Distinct().Order(StringComparer.Ordinal).ToList();
+        var racks = image.Brokers.Values.Select(broker => broker.Rack ?? "")
+            .Distinct()
+            .Order(StringComparer.Ordinal)
+            .ToList();
         _racks = [.. _ids.Select(id =>
-            image.Brokers.TryGetValue(id, out var broker) ? racks.BinarySearch(broker.Rack ?? "", StringComparer.Ordinal) : NoRack)];
+            image.Brokers.TryGetValue(id, out var broker)
+                ? racks.BinarySearch(broker.Rack ?? "", StringComparer.Ordinal)
+                : NoRack)];
         IsLeaving = [.. _ids.Select(id => goal.Leaving.Contains(id) || (goal.Even && !image.Brokers.ContainsKey(id)))];
         Targets = [.. Enumerable.Range(0, _ids.Length).Where(broker => AcceptsReplicas(image, goal, _ids[broker]))];
         IsTarget = [.. Enumerable.Range(0, _ids.Length).Select(Targets.Contains)];
@@ -28,7 +39,9 @@ internal sealed class ReplicaMap
 
     public int Brokers => _ids.Length;
 
-    /// <summary>Whether a broker must be emptied. An unregistered broker is not merely down: it was removed for good.</summary>
+    /// <summary>
+    /// Whether a broker must be emptied. An unregistered broker is not merely down: it was removed for good.
+    /// </summary>
     public ImmutableArray<bool> IsLeaving { get; }
 
     /// <summary>The brokers that replicas may move to.</summary>
@@ -42,7 +55,10 @@ internal sealed class ReplicaMap
     /// <summary>Of how many partitions each broker is the preferred leader.</summary>
     public int[] Preferred { get; }
 
-    /// <summary>The partitions that may move, interleaved so that each part of the list holds every topic in proportion to its size.</summary>
+    /// <summary>
+    /// The partitions that may move, interleaved so that each part of the list holds every topic in proportion to its
+    /// size.
+    /// </summary>
     public IReadOnlyList<Place> Partitions { get; }
 
     /// <summary>A partition and the brokers that it has in the plan, the preferred leader first.</summary>
@@ -60,7 +76,9 @@ internal sealed class ReplicaMap
 
         public (string, int) Name => (topic.Name, index);
 
-        /// <summary>Spaces a topic's partitions evenly around a circle; each topic starts at a different point.</summary>
+        /// <summary>
+        /// Spaces a topic's partitions evenly around a circle; each topic starts at a different point.
+        /// </summary>
         private static ulong ComputeSortKey(TopicImage topic, int index)
         {
             Span<byte> id = stackalloc byte[16];
@@ -124,7 +142,10 @@ internal sealed class ReplicaMap
         Preferred[next]++;
     }
 
-    /// <summary>The changed partitions: first those that move off a leaving broker, last those whose replicas are only reordered.</summary>
+    /// <summary>
+    /// The changed partitions: first those that move off a leaving broker, last those whose replicas are only
+    /// reordered.
+    /// </summary>
     public ImmutableArray<PartitionMove> ListMoves()
     {
         var changed = Partitions
@@ -161,7 +182,9 @@ internal sealed class ReplicaMap
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
                 var partition = topic.Partitions[index];
-                var target = Reassignment.IsInProgress(partition) ? partition.Replicas.RemoveRange(partition.RemovingReplicas) : partition.Replicas;
+                var target = Reassignment.IsInProgress(partition)
+                    ? partition.Replicas.RemoveRange(partition.RemovingReplicas)
+                    : partition.Replicas;
                 var replicas = new int[target.Length];
                 for (var at = 0; at < replicas.Length; at++)
                 {
@@ -171,14 +194,18 @@ internal sealed class ReplicaMap
 
                 Preferred[replicas[0]]++;
                 // A partition without a leader cannot move: new replicas copy from the leader.
-                if (!Reassignment.IsInProgress(partition) && partition.Leader != PartitionRegistration.NoLeader && !goal.IsHeld(topic.Id, index))
+                if (!Reassignment.IsInProgress(partition)
+                    && partition.Leader != PartitionRegistration.NoLeader
+                    && !goal.IsHeld(topic.Id, index))
                 {
                     places.Add(new Place(topic, index, replicas));
                 }
             }
         }
 
-        places.Sort((left, right) => left.Order == right.Order ? left.Name.CompareTo(right.Name) : left.Order.CompareTo(right.Order));
+        places.Sort(
+            (left, right) =>
+                left.Order == right.Order ? left.Name.CompareTo(right.Name) : left.Order.CompareTo(right.Order));
         return places;
     }
 }

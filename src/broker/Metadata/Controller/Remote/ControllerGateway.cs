@@ -7,7 +7,10 @@ using Milena.Protocol;
 namespace Milena.Metadata.Controller.Remote;
 
 /// <summary>Passes other nodes' requests to the controller while it runs on this node.</summary>
-/// <remarks>The sender may run another version, so a request that cannot be decoded gets an error response instead of an exception.</remarks>
+/// <remarks>
+/// The sender may run another version, so a request that cannot be decoded gets an error response instead of an
+/// exception.
+/// </remarks>
 public sealed class ControllerGateway : ReceiveActor
 {
     /// <summary>Its name below <c>/user</c>, the same on every node.</summary>
@@ -34,7 +37,11 @@ public sealed class ControllerGateway : ReceiveActor
             || query.ApiVersion > api.MaxVersion
             || !ApiCatalog.TryReadRequest(query.ApiKey, query.ApiVersion, query.Body, out var request))
         {
-            _logger.Warning("{0} sent a request of key {1} in version {2} that cannot be read here", Sender, query.ApiKey, query.ApiVersion);
+            _logger.Warning(
+                "{0} sent a request of key {1} in version {2} that cannot be read here",
+                Sender,
+                query.ApiKey,
+                query.ApiVersion);
             Sender.Tell(CreateRejection(
                 query, ControllerOutcome.Failed,
                 $"The controller cannot read a request of key {query.ApiKey} in version {query.ApiVersion}."));
@@ -43,7 +50,9 @@ public sealed class ControllerGateway : ReceiveActor
 
         if (_controller.DecideHere(request) is not { } decision)
         {
-            Sender.Tell(CreateRejection(query, ControllerOutcome.NotController, "This node does not lead the metadata quorum."));
+            Sender.Tell(
+                CreateRejection(
+                    query, ControllerOutcome.NotController, "This node does not lead the metadata quorum."));
             return;
         }
 
@@ -56,7 +65,11 @@ public sealed class ControllerGateway : ReceiveActor
         {
             var response = await decision;
             return new ControllerResponse(
-                request.Id, ControllerOutcome.Decided, _metadata.Current.Offset, MessageBuffer.Encode(response, request.ApiVersion), "");
+                request.Id,
+                ControllerOutcome.Decided,
+                _metadata.Current.Offset,
+                MessageBuffer.Encode(response, request.ApiVersion),
+                "");
         }
         catch (Exception e) when (e is NotControllerException or Storage.LogIOException)
         {
@@ -69,6 +82,7 @@ public sealed class ControllerGateway : ReceiveActor
         }
     }
 
-    private static ControllerResponse CreateRejection(ControllerRequest request, ControllerOutcome outcome, string reason) =>
+    private static ControllerResponse CreateRejection(
+        ControllerRequest request, ControllerOutcome outcome, string reason) =>
         new(request.Id, outcome, -1, default, reason);
 }

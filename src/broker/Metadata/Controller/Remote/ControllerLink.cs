@@ -5,22 +5,27 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Remote;
 
-/// <summary>Sends this node's requests to the controller on another node, and returns each response once this node has applied the decision.</summary>
+/// <summary>
+/// Sends this node's requests to the controller on another node, and returns each response once this node has applied
+/// the decision.
+/// </summary>
 /// <remarks>
-/// A request whose response is lost may have been carried out. It is not retried here: only the caller knows whether that is safe. When the controller
-/// changes, all waiting requests fail at once.
+/// A request whose response is lost may have been carried out. It is not retried here: only the caller knows whether
+/// that is safe. When the controller changes, all waiting requests fail at once.
 /// </remarks>
 public sealed class ControllerLink : ReceiveActor, IWithTimers
 {
     /// <summary>A request for the current controller.</summary>
-    public sealed record Ask(IRequestMessage Request, TaskCompletionSource<IResponseMessage> Reply) : INoSerializationVerificationNeeded;
+    public sealed record Ask(IRequestMessage Request, TaskCompletionSource<IResponseMessage> Reply)
+        : INoSerializationVerificationNeeded;
 
     /// <summary>The controller is at this address now; null where it is not known.</summary>
     public sealed record ControllerAt(Address? Address) : INoSerializationVerificationNeeded;
 
     private sealed record ForgetLate : INoSerializationVerificationNeeded;
 
-    private sealed record Waiting(short ApiKey, short ApiVersion, TaskCompletionSource<IResponseMessage> Reply, long AskedAt);
+    private sealed record Waiting(
+        short ApiKey, short ApiVersion, TaskCompletionSource<IResponseMessage> Reply, long AskedAt);
 
     /// <summary>A larger request does not fit an Akka remoting frame; the client must split it.</summary>
     public const int MaxBodyBytes = 3 << 20;
@@ -48,7 +53,8 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
     public ITimerScheduler? Timers { get; set; }
 
-    public static Props Props(MetadataStore metadata, TimeProvider time) => Akka.Actor.Props.Create(() => new ControllerLink(metadata, time));
+    public static Props Props(MetadataStore metadata, TimeProvider time) =>
+        Akka.Actor.Props.Create(() => new ControllerLink(metadata, time));
 
     protected override void PostStop()
     {
@@ -73,13 +79,16 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         catch (Exception e)
         {
             // Do not throw: a restart of this actor would fail the other requests and reuse their ids.
-            ask.Reply.SetException(new InvalidOperationException($"The request cannot be sent to the controller: {e.Message}", e));
+            ask.Reply.SetException(
+                new InvalidOperationException($"The request cannot be sent to the controller: {e.Message}", e));
             return;
         }
 
         if (request.Body.Length > MaxBodyBytes)
         {
-            ask.Reply.SetException(new InvalidOperationException($"A request of {request.Body.Length} bytes is too large for the controller."));
+            ask.Reply.SetException(
+                new InvalidOperationException(
+                    $"A request of {request.Body.Length} bytes is too large for the controller."));
             return;
         }
 
@@ -96,7 +105,8 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
         switch (result.Outcome)
         {
-            case ControllerOutcome.Decided when ApiCatalog.TryReadResponse(waiting.ApiKey, waiting.ApiVersion, result.Body, out var response):
+            case ControllerOutcome.Decided when ApiCatalog.TryReadResponse(
+                waiting.ApiKey, waiting.ApiVersion, result.Body, out var response):
                 _ = CompleteWhenAppliedAsync(waiting.Reply, response, result.Offset);
                 break;
             case ControllerOutcome.NotController:
@@ -104,13 +114,16 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
                 break;
             default:
                 waiting.Reply.SetException(new InvalidOperationException(
-                    result.Reason.Length > 0 ? result.Reason : $"The controller's response to a request of key {waiting.ApiKey} cannot be read."));
+                    result.Reason.Length > 0
+                        ? result.Reason
+                        : $"The controller's response to a request of key {waiting.ApiKey} cannot be read."));
                 break;
         }
     }
 
     /// <summary>Delays the response until the decision is visible in this node's image.</summary>
-    private async Task CompleteWhenAppliedAsync(TaskCompletionSource<IResponseMessage> reply, IResponseMessage response, long offset)
+    private async Task CompleteWhenAppliedAsync(
+        TaskCompletionSource<IResponseMessage> reply, IResponseMessage response, long offset)
     {
         await _metadata.WhenAppliedAsync(offset);
         reply.TrySetResult(response);
@@ -124,13 +137,16 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         }
 
         _address = address;
-        _gateway = address is null ? null : Context.ActorSelection(new RootActorPath(address) / "user" / ControllerGateway.Name);
+        _gateway = address is null
+            ? null
+            : Context.ActorSelection(new RootActorPath(address) / "user" / ControllerGateway.Name);
         FailWaitingRequests("The controller has changed meanwhile.");
     }
 
     private void ExpireOverdueRequests()
     {
-        foreach (var (id, waiting) in _waiting.Where(pair => _time.GetElapsedTime(pair.Value.AskedAt) > MaxDuration).ToList())
+        foreach (var (id, waiting) in _waiting.Where(pair => _time.GetElapsedTime(pair.Value.AskedAt) > MaxDuration)
+            .ToList())
         {
             _waiting.Remove(id);
             waiting.Reply.TrySetException(new TimeoutException("The controller has not responded."));

@@ -4,8 +4,13 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Controller.Remote;
 
-/// <summary>Serializes <see cref="ControllerRequest"/> and <see cref="ControllerResponse"/> as a sequence of Kafka's primitive types.</summary>
-/// <remarks>Add new fields at the end and read them only if present. Readers ignore bytes after the fields that they know.</remarks>
+/// <summary>
+/// Serializes <see cref="ControllerRequest"/> and <see cref="ControllerResponse"/> as a sequence of Kafka's primitive
+/// types.
+/// </summary>
+/// <remarks>
+/// Add new fields at the end and read them only if present. Readers ignore bytes after the fields that they know.
+/// </remarks>
 public sealed class ControllerMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private const string Query = "cq";
@@ -51,15 +56,20 @@ public sealed class ControllerMessageSerializer(ExtendedActorSystem system) : Se
         var reader = new ProtocolReader(bytes);
         object message = manifest switch
         {
-            Query => new ControllerRequest(reader.ReadInt64(), reader.ReadInt16(), reader.ReadInt16(), reader.ReadBytes(compact: false)),
+            Query => new ControllerRequest(
+                reader.ReadInt64(), reader.ReadInt16(), reader.ReadInt16(), reader.ReadBytes(compact: false)),
             Response => new ControllerResponse(
-                reader.ReadInt64(), (ControllerOutcome)reader.ReadInt8(), reader.ReadInt64(), reader.ReadBytes(compact: false),
+                reader.ReadInt64(),
+                (ControllerOutcome)reader.ReadInt8(),
+                reader.ReadInt64(),
+                reader.ReadBytes(compact: false),
                 reader.ReadString(compact: false)),
             _ => throw new System.Runtime.Serialization.SerializationException($"Unknown manifest '{manifest}'."),
         };
         if (reader.Failed)
         {
-            throw new System.Runtime.Serialization.SerializationException($"A message '{manifest}' of {bytes.Length} bytes is too short.");
+            throw new System.Runtime.Serialization.SerializationException(
+                $"A message '{manifest}' of {bytes.Length} bytes is too short.");
         }
 
         return message;

@@ -19,7 +19,9 @@ public enum ControllerOutcome : byte
     /// <summary>Decided, committed, and applied where the controller runs.</summary>
     Decided = 0,
 
-    /// <summary>The node does not lead the quorum, or has lost leadership. The request may be sent to another node.</summary>
+    /// <summary>
+    /// The node does not lead the quorum, or has lost leadership. The request may be sent to another node.
+    /// </summary>
     NotController = 1,
 
     /// <summary>The node asked cannot read the request, or its decision failed.</summary>
@@ -29,4 +31,5 @@ public enum ControllerOutcome : byte
 /// <param name="Offset">The metadata offset up to which the sender must apply the log to see the decision.</param>
 /// <param name="Body">The response in the request's version; empty unless decided.</param>
 /// <param name="Reason">Why there is no response, in one sentence; empty when decided.</param>
-public sealed record ControllerResponse(long Id, ControllerOutcome Outcome, long Offset, ReadOnlyMemory<byte> Body, string Reason);
+public sealed record ControllerResponse(
+    long Id, ControllerOutcome Outcome, long Offset, ReadOnlyMemory<byte> Body, string Reason);

@@ -5,7 +5,9 @@ using Milena.Platform;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The only thread that calls the listener. It delivers committed batches and leadership changes in order.</summary>
+/// <summary>
+/// The only thread that calls the listener. It delivers committed batches and leadership changes in order.
+/// </summary>
 internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener, Action<Exception> failed)
 {
     private const int ChunkBytes = 1 << 20;
@@ -31,14 +33,18 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     private long _bytesSinceSnapshot;
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = SupervisedLoop.Ends(StopAfterFailure).StartThread("milena.metadata", RunDeliveryLoop, CancellationToken.None);
+    public void Start() =>
+        _running = SupervisedLoop.Ends(StopAfterFailure)
+            .StartThread("milena.metadata", RunDeliveryLoop, CancellationToken.None);
 
     public void Decided(long highWatermark) => EnqueueEvent(new Event.Decided(highWatermark));
 
     /// <summary>Bytes of delivered records that no snapshot of this replica contains.</summary>
     public long BytesSinceSnapshot => Interlocked.Read(ref _bytesSinceSnapshot);
 
-    /// <summary>A snapshot replaces the log below its end. Call this before those records are deleted from the log.</summary>
+    /// <summary>
+    /// A snapshot replaces the log below its end. Call this before those records are deleted from the log.
+    /// </summary>
     public void Replaced(Snapshot snapshot)
     {
         EnqueueEvent(new Event.Replaced(snapshot));
@@ -140,7 +146,9 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
             {
                 read = log.Read(_applied, highWatermark, ChunkBytes);
             }
-            catch (Exception e) when (e is InvalidDataException or MetadataDamagedException && _applied < Volatile.Read(ref _replacedBelow))
+            catch (Exception e)
+                when (e is InvalidDataException or MetadataDamagedException
+                    && _applied < Volatile.Read(ref _replacedBelow))
             {
                 return;
             }
@@ -153,13 +161,17 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
 
             if (chunk.IsEmpty)
             {
-                throw new InvalidDataException($"The metadata log lacks the decided records from offset {_applied} to {highWatermark}.");
+                throw new InvalidDataException(
+                    $"The metadata log lacks the decided records from offset {_applied} to {highWatermark}.");
             }
 
             while (RecordBatchHeader.TryRead(chunk, out var header) == ErrorCode.None)
             {
                 listener.Committed(
-                    CommittedRecords.Of(chunk[..header.SizeInBytes], header), header.LastOffset, header.LeaderEpoch, isSnapshot: false);
+                    CommittedRecords.Of(chunk[..header.SizeInBytes], header),
+                    header.LastOffset,
+                    header.LeaderEpoch,
+                    isSnapshot: false);
                 Volatile.Write(ref _applied, header.NextOffset);
                 Interlocked.Add(ref _bytesSinceSnapshot, header.SizeInBytes);
                 chunk = chunk[header.SizeInBytes..];

@@ -2,11 +2,19 @@ using Milena.Platform;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>The only thread that waits for the disk: it writes the election state, flushes the log, and reports each completion.</summary>
-/// <remarks>Requests that arrive during a wait are merged. A shortage delays them, as a slow disk does; other failures end the thread.</remarks>
-internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
+/// <summary>
+/// The only thread that waits for the disk: it writes the election state, flushes the log, and reports each completion.
+/// </summary>
+/// <remarks>
+/// Requests that arrive during a wait are merged. A shortage delays them, as a slow disk does; other failures end the
+/// thread.
+/// </remarks>
+internal sealed class QuorumDisk(
+    QuorumLog log, Action<long> electionWritten, Action<int, long> flushed, Action<Exception> failed)
 {
-    /// <summary>A minute. The node then leaves the cluster until the shortage is over, so that others take its partitions.</summary>
+    /// <summary>
+    /// A minute. The node then leaves the cluster until the shortage is over, so that others take its partitions.
+    /// </summary>
     private const int MaxRetries = 600;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
@@ -20,7 +28,8 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
     private volatile bool _stopping;
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = SupervisedLoop.Ends(failed).StartThread("milena.quorum-disk", RunWriteLoop, CancellationToken.None);
+    public void Start() =>
+        _running = SupervisedLoop.Ends(failed).StartThread("milena.quorum-disk", RunWriteLoop, CancellationToken.None);
 
     public void Write(long version, ElectionState state)
     {

@@ -5,8 +5,12 @@ namespace Milena.Metadata.Quorum;
 /// <summary>What the quorum writes to the program's log.</summary>
 internal static partial class QuorumEvents
 {
-    [LoggerMessage(1, LogLevel.Debug, "Metadata quorum: {Replica} is {Role} in epoch {Epoch}, leader {Leader}, end offset {EndOffset}")]
-    public static partial void RoleChanged(ILogger logger, ReplicaKey replica, QuorumRole role, int epoch, int? leader, long endOffset);
+    [LoggerMessage(
+        1,
+        LogLevel.Debug,
+        "Metadata quorum: {Replica} is {Role} in epoch {Epoch}, leader {Leader}, end offset {EndOffset}")]
+    public static partial void RoleChanged(
+        ILogger logger, ReplicaKey replica, QuorumRole role, int epoch, int? leader, long endOffset);
 
     [LoggerMessage(2, LogLevel.Warning,
         "Metadata quorum: {Replica} cuts its log at offset {Offset} in epoch {Epoch}, where it differs from the leader's")]
@@ -17,10 +21,14 @@ internal static partial class QuorumEvents
         + "because its leader's log begins above this one's end")]
     public static partial void FetchingSnapshot(ILogger logger, ReplicaKey replica, string file, int epoch);
 
-    [LoggerMessage(5, LogLevel.Information, "Metadata quorum: {Replica} goes on from the snapshot {File} in epoch {Epoch}")]
+    [LoggerMessage(
+        5, LogLevel.Information, "Metadata quorum: {Replica} goes on from the snapshot {File} in epoch {Epoch}")]
     public static partial void GoesOnFromSnapshot(ILogger logger, ReplicaKey replica, string file, int epoch);
 
-    [LoggerMessage(6, LogLevel.Error, "Metadata quorum: {Replica} fetched the snapshot {File}, which is damaged, and will fetch it again. {Problem}")]
+    [LoggerMessage(
+        6,
+        LogLevel.Error,
+        "Metadata quorum: {Replica} fetched the snapshot {File}, which is damaged, and will fetch it again. {Problem}")]
     public static partial void SnapshotRefused(ILogger logger, ReplicaKey replica, string file, string problem);
 
     [LoggerMessage(7, LogLevel.Error,
@@ -34,7 +42,10 @@ internal static partial class QuorumEvents
     [LoggerMessage(9, LogLevel.Warning, "'{Path}' was damaged, missing or outdated, and is written again")]
     public static partial void FileRestored(ILogger logger, string path);
 
-    [LoggerMessage(10, LogLevel.Warning, "{Count} segments of the metadata log were set aside; no acknowledged record is lost: {Cause}")]
+    [LoggerMessage(
+        10,
+        LogLevel.Warning,
+        "{Count} segments of the metadata log were set aside; no acknowledged record is lost: {Cause}")]
     public static partial void SegmentsUnused(ILogger logger, int count, string cause);
 
     [LoggerMessage(3, LogLevel.Error, "Metadata quorum: {Replica} stops in epoch {Epoch}")]

@@ -20,31 +20,35 @@ public sealed record QuorumStatus(
     IReadOnlyList<ReplicaStatus> Replicas)
 {
     /// <summary>
-    /// How long a voter must be silent, while its node id fetches with another directory id, to count as replaced. Two live nodes that share an id by
-    /// mistake both fetch more often.
+    /// How long a voter must be silent, while its node id fetches with another directory id, to count as replaced. Two
+    /// live nodes that share an id by mistake both fetch more often.
     /// </summary>
     private const long SilentMs = 1000;
 
     /// <summary>
-    /// Voters whose node now runs with another directory id, for example after a disk change. They will never vote. Followers
-    /// learn this from the leader.
+    /// Voters whose node now runs with another directory id, for example after a disk change. They will never vote.
+    /// Followers learn this from the leader.
     /// </summary>
     public IReadOnlyList<ReplicaKey> Replaced { get; init; } = [];
 
     /// <inheritdoc cref="QuorumMachine.CaughtUpMs"/>
     public long? CaughtUpMs { get; init; }
 
-    /// <summary>The voters among a leader's replicas that have not fetched since an observer of the same node id did.</summary>
+    /// <summary>
+    /// The voters among a leader's replicas that have not fetched since an observer of the same node id did.
+    /// </summary>
     public static IReadOnlyList<ReplicaKey> ReplacedAmong(IReadOnlyList<ReplicaStatus> replicas) =>
     [
         .. replicas.Where(voter => voter.IsVoter && replicas.Any(
-            replica => !replica.IsVoter && replica.Key.Id == voter.Key.Id && replica.LastFetchTimestampMs > voter.LastFetchTimestampMs + SilentMs))
+            replica => !replica.IsVoter
+                && replica.Key.Id == voter.Key.Id
+                && replica.LastFetchTimestampMs > voter.LastFetchTimestampMs + SilentMs))
             .Select(voter => voter.Key),
     ];
 
     /// <summary>
-    /// Whether this replica leads and the node has fetched within that time. A new fetch shows that the previous response arrived,
-    /// so both directions work.
+    /// Whether this replica leads and the node has fetched within that time. A new fetch shows that the previous
+    /// response arrived, so both directions work.
     /// </summary>
     public bool HasContactWith(int nodeId, TimeSpan within) =>
         Replicas.Any(replica => replica.Key.Id == nodeId && replica.LastFetchTimestampMs >= 0

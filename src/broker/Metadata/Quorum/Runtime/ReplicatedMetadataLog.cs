@@ -11,16 +11,21 @@ namespace Milena.Metadata.Quorum;
 
 /// <summary>The configuration with which a replica starts.</summary>
 /// <param name="FirstVoters">
-/// The voters until the log declares some; the same set on each of them. Empty for a replica that joins an existing quorum.
+/// The voters until the log declares some; the same set on each of them. Empty for a replica that joins an existing
+/// quorum.
 /// </param>
 /// <param name="Bootstrap">Addresses to ask for the leader while no voters are known.</param>
-public sealed record QuorumConfiguration(QuorumIdentity Self, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap, QuorumSettings Settings);
+public sealed record QuorumConfiguration(
+    QuorumIdentity Self, VoterSet FirstVoters, ImmutableArray<QuorumPeer> Bootstrap, QuorumSettings Settings);
 
-/// <summary>The metadata log of a quorum of any size: drives a <see cref="QuorumMachine"/> with a real disk, clock and network.</summary>
+/// <summary>
+/// The metadata log of a quorum of any size: drives a <see cref="QuorumMachine"/> with a real disk, clock and network.
+/// </summary>
 /// <remarks>
-/// A lock guards the machine and the log, and nothing blocks under it: appends go to the page cache, <see cref="QuorumDisk"/>'s thread waits for the
-/// disk, <see cref="CommittedFeed"/>'s thread calls the listener, and requests run as tasks. Each reports back when it is done. An actor's handler
-/// may therefore append. After a disk error or a corrupt log the replica stops and serves no requests; its process must open it again.
+/// A lock guards the machine and the log, and nothing blocks under it: appends go to the page cache,
+/// <see cref="QuorumDisk"/>'s thread waits for the disk, <see cref="CommittedFeed"/>'s thread calls the listener, and
+/// requests run as tasks. Each reports back when it is done. An actor's handler may therefore append. After a disk
+/// error or a corrupt log the replica stops and serves no requests; its process must open it again.
 /// </remarks>
 public sealed class ReplicatedMetadataLog : IMetadataLog
 {
@@ -38,7 +43,10 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private readonly List<Task> _endEpochSends = [];
     private readonly ChangeSignal _changed = new();
 
-    /// <summary>The batches that this leader has appended and not yet committed: the end offset of each, and when it was appended.</summary>
+    /// <summary>
+    /// The batches that this leader has appended and not yet committed: the end offset of each, and when it was
+    /// appended.
+    /// </summary>
     private readonly Queue<(long EndOffset, long At)> _uncommitted = [];
     private CommittedFeed? _feed;
     private QuorumRole _loggedRole = QuorumRole.Unattached;
@@ -52,7 +60,11 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private bool _stopped;
 
     private ReplicatedMetadataLog(
-        QuorumConfiguration configuration, QuorumLog log, IQuorumTransport transport, LogEnvironment environment, Random random)
+        QuorumConfiguration configuration,
+        QuorumLog log,
+        IQuorumTransport transport,
+        LogEnvironment environment,
+        Random random)
     {
         _configuration = configuration;
         _log = log;
@@ -71,7 +83,11 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             (generation, offset) => DriveMachine(machine => machine.Flushed(generation, offset, NowMs)),
             StopAfterFailure);
         transport.Rejected += peer => DriveMachine(machine => machine.OnPeerDown(peer, NowMs));
-        _timer = environment.Clock.CreateTimer(_ => DriveMachine(machine => machine.Tick(NowMs)), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = environment.Clock.CreateTimer(
+            _ => DriveMachine(machine => machine.Tick(NowMs)),
+            null,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan);
     }
 
     public long EndOffset
@@ -87,7 +103,9 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     public long BytesSinceSnapshot => _feed?.BytesSinceSnapshot ?? 0;
 
-    /// <summary>How long the batches that this replica appended as the leader took until a majority had them on disk.</summary>
+    /// <summary>
+    /// How long the batches that this replica appended as the leader took until a majority had them on disk.
+    /// </summary>
     public Durations CommitTimes { get; }
 
     public QuorumStatus Status
@@ -135,7 +153,10 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>The wall-clock time at the start plus monotonic time since, so that setting the system clock cannot cause an election.</summary>
+    /// <summary>
+    /// The wall-clock time at the start plus monotonic time since, so that setting the system clock cannot cause an
+    /// election.
+    /// </summary>
     private long NowMs => _startedMs + (long)_environment.Clock.GetElapsedTime(_startedAt).TotalMilliseconds;
 
     private (QuorumRole Role, int Epoch, int? LeaderId, VoterSet Voters) Membership =>
@@ -144,10 +165,16 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     /// <param name="log">Owned from here on, as is the transport.</param>
     /// <exception cref="InvalidDataException">The election state or the log cannot be read.</exception>
     public static ReplicatedMetadataLog Open(
-        QuorumConfiguration configuration, QuorumLog log, IQuorumTransport transport, LogEnvironment environment, Random random) =>
+        QuorumConfiguration configuration,
+        QuorumLog log,
+        IQuorumTransport transport,
+        LogEnvironment environment,
+        Random random) =>
         new(configuration, log, transport, environment, random);
 
-    /// <summary>Completes when the role, the epoch, the leader or the voters have changed, or when this replica has failed.</summary>
+    /// <summary>
+    /// Completes when the role, the epoch, the leader or the voters have changed, or when this replica has failed.
+    /// </summary>
     internal Task NextChange() => _changed.Next();
 
     public void Start(IMetadataLogListener listener)
@@ -171,7 +198,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         var lacksSpace = _log.LacksSpaceFor(batch.Length);
         lock (_lock)
         {
-            // A failed write ends this replica. That lets another voter lead; a sole voter had better go on serving what it has.
+            // A failed write ends this replica. That lets another voter lead; a sole voter had better go on serving
+            // what it has.
             if (lacksSpace && _machine.Log.Voters.Count == 1)
             {
                 throw new MetadataDiskFullException();
@@ -191,7 +219,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 null => offset ?? throw new NotControllerException(
                     $"This replica does not lead the metadata quorum in epoch {epoch}; it is {_machine.Role} in epoch {_machine.Epoch}."),
                 LogIOException failure => throw failure,
-                var failure => throw new NotControllerException($"This replica of the metadata quorum has stopped: {failure.Message}"),
+                var failure => throw new NotControllerException(
+                    $"This replica of the metadata quorum has stopped: {failure.Message}"),
             };
         }
     }
@@ -228,9 +257,12 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     }
 
     /// <summary>
-    /// Handles a request to this replica: from another replica, or from an administrator to describe the quorum or change its voters.
+    /// Handles a request to this replica: from another replica, or from an administrator to describe the quorum or
+    /// change its voters.
     /// </summary>
-    /// <returns>Null if there is no response: the quorum does not serve this request, or the replica has stopped.</returns>
+    /// <returns>
+    /// Null if there is no response: the quorum does not serve this request, or the replica has stopped.
+    /// </returns>
     public async Task<IResponseMessage?> RequestAsync(IRequestMessage request, CancellationToken stopping)
     {
         var reply = new TaskCompletionSource<IResponseMessage?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -255,7 +287,9 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     }
 
     /// <summary>Sends an administrator's request to the quorum's leader, on this node or another.</summary>
-    /// <exception cref="NotControllerException">No leader is known, or the known one no longer leads. Nothing was done.</exception>
+    /// <exception cref="NotControllerException">
+    /// No leader is known, or the known one no longer leads. Nothing was done.
+    /// </exception>
     /// <exception cref="TimeoutException">No response arrived. The request may still take effect.</exception>
     public async Task<TResponse> QueryLeaderAsync<TResponse>(IRequestMessage request, TimeSpan timeout)
         where TResponse : class, IResponseMessage
@@ -263,14 +297,19 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         var status = Status;
         var response = status switch
         {
-            { Role: QuorumRole.Leader } => await RequestAsync(request, CancellationToken.None).WaitAsync(timeout, _environment.Clock),
+            { Role: QuorumRole.Leader } =>
+                await RequestAsync(request, CancellationToken.None).WaitAsync(timeout, _environment.Clock),
             { Leader: { } leader } => await _transport.SendAsync(leader, request, timeout),
             _ => throw new NotControllerException("No leader of the metadata quorum is known."),
         };
-        return response as TResponse ?? throw new TimeoutException($"The leader of the metadata quorum, {status.LeaderId}, does not respond.");
+        return response as TResponse
+            ?? throw new TimeoutException($"The leader of the metadata quorum, {status.LeaderId}, does not respond.");
     }
 
-    /// <summary>Updates <see cref="QuorumStatus.Replaced"/> on a follower by asking the leader. Without a response the old value stays.</summary>
+    /// <summary>
+    /// Updates <see cref="QuorumStatus.Replaced"/> on a follower by asking the leader. Without a response the old value
+    /// stays.
+    /// </summary>
     public async Task RequestReplacedAsync(TimeSpan timeout)
     {
         try
@@ -404,7 +443,9 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     }
 
     private void ScheduleTick(long deadlineMs) => _timer.Change(
-        deadlineMs == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Max(0, deadlineMs - NowMs)),
+        deadlineMs == long.MaxValue
+            ? Timeout.InfiniteTimeSpan
+            : TimeSpan.FromMilliseconds(Math.Max(0, deadlineMs - NowMs)),
         Timeout.InfiniteTimeSpan);
 
     private void LogRoleChange()
@@ -414,7 +455,12 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             _loggedRole = _machine.Role;
             _loggedEpoch = _machine.Epoch;
             QuorumEvents.RoleChanged(
-                _environment.Logger, _configuration.Self.Key, _machine.Role, _machine.Epoch, _machine.LeaderId, _machine.Log.EndOffset);
+                _environment.Logger,
+                _configuration.Self.Key,
+                _machine.Role,
+                _machine.Epoch,
+                _machine.LeaderId,
+                _machine.Log.EndOffset);
         }
     }
 
@@ -453,7 +499,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 _log.TruncateTo(truncate.Offset);
                 break;
             case QuorumOutput.BeginSnapshot begin:
-                QuorumEvents.FetchingSnapshot(_environment.Logger, _configuration.Self.Key, begin.Snapshot.FileName, _machine.Epoch);
+                QuorumEvents.FetchingSnapshot(
+                    _environment.Logger, _configuration.Self.Key, begin.Snapshot.FileName, _machine.Epoch);
                 _part = _log.BeginSnapshot(begin.Snapshot);
                 break;
             case QuorumOutput.AppendSnapshotPiece append:
@@ -469,7 +516,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 _freezing = OwnThreads.Run(() => FreezeFetchedSnapshot(part));
                 break;
             case QuorumOutput.ReplaceLog replace:
-                QuorumEvents.GoesOnFromSnapshot(_environment.Logger, _configuration.Self.Key, replace.Snapshot.FileName, _machine.Epoch);
+                QuorumEvents.GoesOnFromSnapshot(
+                    _environment.Logger, _configuration.Self.Key, replace.Snapshot.FileName, _machine.Epoch);
                 _feed!.Replaced(_frozen!);
                 _log.ResetTo(replace.Snapshot);
                 break;
@@ -494,7 +542,9 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    /// <summary>Validates a fetched snapshot, then makes it durable. Runs on its own thread, because it waits for the disk.</summary>
+    /// <summary>
+    /// Validates a fetched snapshot, then makes it durable. Runs on its own thread, because it waits for the disk.
+    /// </summary>
     private void FreezeFetchedSnapshot(SnapshotPart part)
     {
         using (part)
@@ -503,7 +553,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             {
                 if (!part.TryRead(out var snapshot, out var problem))
                 {
-                    QuorumEvents.SnapshotRefused(_environment.Logger, _configuration.Self.Key, part.Id.FileName, problem);
+                    QuorumEvents.SnapshotRefused(
+                        _environment.Logger, _configuration.Self.Key, part.Id.FileName, problem);
                     DriveMachine(machine => machine.SnapshotRejected(NowMs));
                     return;
                 }
@@ -519,7 +570,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             }
             catch (Exception e)
             {
-                // The disk failed, or this version cannot read the image. The replica cannot continue without the snapshot.
+                // The disk failed, or this version cannot read the image. The replica cannot continue without the
+                // snapshot.
                 StopAfterFailure(e);
             }
         }
@@ -538,7 +590,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         // A task of its own: the response must not come back into the machine in the middle of its outputs.
         var sending = Task.Run(async () =>
         {
-            var response = await _transport.SendAsync(send.To, send.Request, TimeSpan.FromMilliseconds(_configuration.Settings.RequestTimeoutMs));
+            var response = await _transport.SendAsync(
+                send.To, send.Request, TimeSpan.FromMilliseconds(_configuration.Settings.RequestTimeoutMs));
             DriveMachine(machine => machine.OnResponse(send, response, NowMs));
         });
         if (send.Request is EndQuorumEpochRequest)

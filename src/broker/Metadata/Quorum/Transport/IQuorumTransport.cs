@@ -5,13 +5,17 @@ namespace Milena.Metadata.Quorum;
 /// <summary>Serves a request of another replica. Null: it gets no response, and its connection is closed.</summary>
 public delegate Task<IResponseMessage?> QuorumRequestHandler(IRequestMessage request, CancellationToken stopping);
 
-/// <summary>Carries requests between replicas. A lost message is no error here: the quorum retries what it needs.</summary>
+/// <summary>
+/// Carries requests between replicas. A lost message is no error here: the quorum retries what it needs.
+/// </summary>
 public interface IQuorumTransport : IAsyncDisposable
 {
     /// <summary>Begins to take requests, any number at a time.</summary>
     void Serve(QuorumRequestHandler handler);
 
-    /// <summary>A peer refused a connection, so its process has ended. Raised on any thread, for each attempt.</summary>
+    /// <summary>
+    /// A peer refused a connection, so its process has ended. Raised on any thread, for each attempt.
+    /// </summary>
     event Action<QuorumPeer>? Rejected;
 
     /// <summary>Never throws.</summary>

@@ -5,8 +5,13 @@ using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Connections to one peer. Each carries one request at a time, so that a fetch that waits holds up no vote.</summary>
-/// <remarks>A failed connection is closed together with the idle ones. After a failed attempt to connect there is a growing pause.</remarks>
+/// <summary>
+/// Connections to one peer. Each carries one request at a time, so that a fetch that waits holds up no vote.
+/// </summary>
+/// <remarks>
+/// A failed connection is closed together with the idle ones. After a failed attempt to connect there is a growing
+/// pause.
+/// </remarks>
 internal sealed class PeerConnections(string host, int port, StreamFactory secure, TimeProvider time) : IDisposable
 {
     private const int MaxIdle = 4;
@@ -54,7 +59,8 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             rejected();
             return null;
         }
-        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e)
+            when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
             // The quorum expects lost requests. The idle connections to this peer are probably broken too.
             CloseIdleConnections();

@@ -9,7 +9,8 @@ internal static class QuorumApis
     /// <summary>The feature that says how voters are changed; level 1 is KIP-853's.</summary>
     public const string KRaftVersion = "kraft.version";
 
-    // The first versions that carry a replica's directory id. Without it the sender would look like a different replica (KIP-853).
+    // The first versions that carry a replica's directory id. Without it the sender would look like a different replica
+    // (KIP-853).
     private static readonly Dictionary<short, short> LowestVersions = new()
     {
         [FetchRequest.ApiKey] = 17,
@@ -25,12 +26,16 @@ internal static class QuorumApis
     };
 
     public static bool Serves(short key, short version) =>
-        LowestVersions.TryGetValue(key, out var lowest) && version >= lowest && version <= ApiCatalog.Find(key)!.MaxVersion;
+        LowestVersions.TryGetValue(key, out var lowest)
+        && version >= lowest
+        && version <= ApiCatalog.Find(key)!.MaxVersion;
 
     /// <summary>Whether the node that sent this response supports the quorum's kraft.version.</summary>
     public static bool CanVote(ApiVersionsResponse response) =>
         response.SupportedFeatures.Exists(
-            feature => feature.Name == KRaftVersion && feature.MinVersion <= VoterSet.KRaftVersion && feature.MaxVersion >= VoterSet.KRaftVersion);
+            feature => feature.Name == KRaftVersion
+                && feature.MinVersion <= VoterSet.KRaftVersion
+                && feature.MaxVersion >= VoterSet.KRaftVersion);
 
     public static ApiVersionsResponse Versions(ErrorCode error = ErrorCode.None) => new()
     {
@@ -41,6 +46,8 @@ internal static class QuorumApis
             MinVersion = api.Value,
             MaxVersion = ApiCatalog.Find(api.Key)!.MaxVersion,
         })],
-        SupportedFeatures = error == ErrorCode.None ? [new() { Name = KRaftVersion, MinVersion = 0, MaxVersion = VoterSet.KRaftVersion }] : [],
+        SupportedFeatures = error == ErrorCode.None
+            ? [new() { Name = KRaftVersion, MinVersion = 0, MaxVersion = VoterSet.KRaftVersion }]
+            : [],
     };
 }

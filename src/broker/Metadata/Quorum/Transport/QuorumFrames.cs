@@ -5,12 +5,17 @@ using Milena.Wire;
 
 namespace Milena.Metadata.Quorum;
 
-/// <summary>Kafka's frames around the quorum's messages: an int32 size, a header, the body in its highest version.</summary>
+/// <summary>
+/// Kafka's frames around the quorum's messages: an int32 size, a header, the body in its highest version.
+/// </summary>
 internal static class QuorumFrames
 {
     private const string ClientId = "quorum";
 
-    /// <summary>Reads one frame without its size; null when the other side closed, or announces more than <paramref name="maxBytes"/>.</summary>
+    /// <summary>
+    /// Reads one frame without its size; null when the other side closed, or announces more than
+    /// <paramref name="maxBytes"/>.
+    /// </summary>
     public static async ValueTask<byte[]?> ReadAsync(Stream stream, int maxBytes, CancellationToken cancel)
     {
         var size = new byte[sizeof(int)];
@@ -31,7 +36,8 @@ internal static class QuorumFrames
 
     public static byte[] Request(short key, int correlationId, IRequestMessage request)
     {
-        using var frame = Frames.Encode((ApiKey)key, ApiCatalog.Find(key)!.MaxVersion, correlationId, ClientId, request);
+        using var frame = Frames.Encode(
+            (ApiKey)key, ApiCatalog.Find(key)!.MaxVersion, correlationId, ClientId, request);
         return frame.ToArray();
     }
 
@@ -49,7 +55,8 @@ internal static class QuorumFrames
     }
 
     /// <summary>
-    /// Detects an ApiVersions request of a newer version. The sender gets the supported versions in a version 0 response and asks again (KIP-511).
+    /// Detects an ApiVersions request of a newer version. The sender gets the supported versions in a version 0
+    /// response and asks again (KIP-511).
     /// </summary>
     public static bool IsFutureApiVersions(byte[] frame, out RequestHeader header)
     {
@@ -61,7 +68,8 @@ internal static class QuorumFrames
     }
 
     /// <summary>False for bytes that are not exactly one request of an API and version that is served here.</summary>
-    public static bool TryReadRequest(byte[] frame, [NotNullWhen(true)] out RequestHeader? header, [NotNullWhen(true)] out IRequestMessage? request)
+    public static bool TryReadRequest(
+        byte[] frame, [NotNullWhen(true)] out RequestHeader? header, [NotNullWhen(true)] out IRequestMessage? request)
     {
         header = null;
         request = null;
@@ -78,7 +86,8 @@ internal static class QuorumFrames
             && ApiCatalog.TryReadRequest(key, version, frame.AsMemory(reader.Position), out request);
     }
 
-    public static bool TryReadResponse(byte[] frame, short key, int correlationId, [NotNullWhen(true)] out IResponseMessage? response) =>
+    public static bool TryReadResponse(
+        byte[] frame, short key, int correlationId, [NotNullWhen(true)] out IResponseMessage? response) =>
         Frames.TryDecode((ApiKey)key, ApiCatalog.Find(key)!.MaxVersion, correlationId, frame, out response);
 
     public static short KeyOf(IRequestMessage request) => request switch

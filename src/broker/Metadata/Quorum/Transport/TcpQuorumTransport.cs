@@ -10,18 +10,21 @@ using Milena.Protocol;
 namespace Milena.Metadata.Quorum;
 
 /// <summary>
-/// Wraps a connection before the first byte, in TLS for example. Throws an <see cref="IOException"/> when the other side is not accepted.
+/// Wraps a connection before the first byte, in TLS for example. Throws an <see cref="IOException"/> when the other
+/// side is not accepted.
 /// </summary>
 public delegate ValueTask<Stream> StreamFactory(Stream stream, bool isServer, string host, CancellationToken cancel);
 
 /// <summary>The quorum's own port: Kafka's frames over plain sockets, a request at a time on each connection.</summary>
 /// <remarks>
-/// Separate from the client listener: this project must not depend on Network, and the quorum must keep working when clients flood that listener. A
-/// request that cannot be read closes its connection.
+/// Separate from the client listener: this project must not depend on Network, and the quorum must keep working when
+/// clients flood that listener. A request that cannot be read closes its connection.
 /// </remarks>
 public sealed partial class TcpQuorumTransport : IQuorumTransport
 {
-    /// <summary>Requests are small: the largest names the endpoints of one voter, or the successors of a leader.</summary>
+    /// <summary>
+    /// Requests are small: the largest names the endpoints of one voter, or the successors of a leader.
+    /// </summary>
     private const int MaxRequestBytes = 64 << 10;
     private const int MaxConnections = 1024;
 
@@ -51,16 +54,23 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
 
     /// <summary>Binds the port, 0 for any that is free; requests are taken from <see cref="Serve"/> on.</summary>
     /// <exception cref="SocketException">The port is taken, or the address is not this machine's.</exception>
-    public static TcpQuorumTransport Bind(IPEndPoint address, TimeProvider time, StreamFactory? secure = null, ILogger? logger = null)
+    public static TcpQuorumTransport Bind(
+        IPEndPoint address, TimeProvider time, StreamFactory? secure = null, ILogger? logger = null)
     {
         var listener = ListeningSockets.Bind(address);
-        return new TcpQuorumTransport(listener, secure ?? ((stream, _, _, _) => ValueTask.FromResult(stream)), time, logger ?? NullLogger.Instance);
+        return new TcpQuorumTransport(
+            listener,
+            secure ?? ((stream, _, _, _) => ValueTask.FromResult(stream)),
+            time,
+            logger ?? NullLogger.Instance);
     }
 
     public event Action<QuorumPeer>? Rejected;
 
-    public void Serve(QuorumRequestHandler handler) => _accepting = SupervisedLoop.Restarts((error, pause) => AcceptFailed(_logger, error, pause))
-        .WithBackoff(PauseAfterFailure, TimeSpan.FromSeconds(1), _time).RunAsync(() => AcceptConnectionsAsync(handler), _stopping.Token);
+    public void Serve(QuorumRequestHandler handler) =>
+        _accepting = SupervisedLoop.Restarts((error, pause) => AcceptFailed(_logger, error, pause))
+            .WithBackoff(PauseAfterFailure, TimeSpan.FromSeconds(1), _time)
+            .RunAsync(() => AcceptConnectionsAsync(handler), _stopping.Token);
 
     public async Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout)
     {
@@ -70,7 +80,8 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
         }
 
         using var cancel = new CancellationTokenSource(timeout, _time);
-        var connections = _peers.GetOrAdd((to.Host, to.Port), address => new PeerConnections(address.Host, address.Port, _secure, _time));
+        var connections = _peers.GetOrAdd(
+            (to.Host, to.Port), address => new PeerConnections(address.Host, address.Port, _secure, _time));
         return await connections.SendAsync(request, () => Rejected?.Invoke(to), cancel.Token);
     }
 
@@ -141,7 +152,8 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
                 await stream.WriteAsync(response, idle.Token);
             }
         }
-        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e)
+            when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
             // The connection is over; the other side makes a new one when it needs it.
         }
@@ -164,6 +176,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
         return response is null ? null : QuorumFrames.Response(header, response);
     }
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "The quorum's port has failed to take a connection, and goes on in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Error, Message = "The quorum's port has failed to take a connection, and goes on in {Pause}")]
     private static partial void AcceptFailed(ILogger logger, Exception error, TimeSpan pause);
 }
