@@ -4,7 +4,9 @@ using Akka.Persistence.Query;
 
 namespace Milena.Akka.Persistence;
 
-/// <summary>Where a query by tag or of all events continues: for each partition, the offset of the next record to read.</summary>
+/// <summary>
+/// Where a query by tag or of all events continues: for each partition, the offset of the next record to read.
+/// </summary>
 /// <remarks>Store <see cref="ToString"/>, and give the result of <see cref="Parse"/> to the next query.</remarks>
 public sealed class JournalOffset : Offset
 {
@@ -21,7 +23,8 @@ public sealed class JournalOffset : Offset
         {
             if (!long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
             {
-                throw new FormatException($"'{text}' is no offset of a Milena journal, which has a number for each partition, such as '12,0,7'.");
+                throw new FormatException(
+                    $"'{text}' is no offset of a Milena journal, which has a number for each partition, such as '12,0,7'.");
             }
 
             offsets.Add(offset);
@@ -30,13 +33,16 @@ public sealed class JournalOffset : Offset
         return new JournalOffset([.. offsets]);
     }
 
-    /// <summary>Orders by how many records were passed, so the offsets of a query rise, also after it was resumed.</summary>
+    /// <summary>
+    /// Orders by how many records were passed, so the offsets of a query rise, also after it was resumed.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The other offset is of another type.</exception>
     public override int CompareTo(Offset? other)
     {
         if (other is not JournalOffset offset)
         {
-            throw new InvalidOperationException($"A {nameof(JournalOffset)} cannot be compared with {other?.GetType().Name ?? "null"}.");
+            throw new InvalidOperationException(
+                $"A {nameof(JournalOffset)} cannot be compared with {other?.GetType().Name ?? "null"}.");
         }
 
         var order = Next.Sum().CompareTo(offset.Next.Sum());
@@ -44,7 +50,8 @@ public sealed class JournalOffset : Offset
     }
 
     /// <inheritdoc/>
-    public override bool Equals(object? obj) => obj is JournalOffset other && Next.AsSpan().SequenceEqual(other.Next.AsSpan());
+    public override bool Equals(object? obj) =>
+        obj is JournalOffset other && Next.AsSpan().SequenceEqual(other.Next.AsSpan());
 
     /// <inheritdoc/>
     public override int GetHashCode() => Next.Aggregate(0, HashCode.Combine);

@@ -8,18 +8,27 @@ using Milena.Akka.Persistence.Storage;
 namespace Milena.Akka.Persistence;
 
 /// <summary>The journal plug-in. Akka creates it from the configuration.</summary>
-/// <remarks>An event that cannot be serialized is rejected. Any other error fails the write, which stops the persistent actor.</remarks>
+/// <remarks>
+/// An event that cannot be serialized is rejected. Any other error fails the write, which stops the persistent actor.
+/// </remarks>
 public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 {
     private readonly Store _store = Store.OfPlugin(Context.System, config);
 
-    /// <summary>Akka does not tell a plug-in's methods which actor they serve, and calls some of them after it has handled the message.</summary>
+    /// <summary>
+    /// Akka does not tell a plug-in's methods which actor they serve, and calls some of them after it has handled the
+    /// message.
+    /// </summary>
     private readonly AsyncLocal<Caller?> _caller = new();
 
     /// <inheritdoc/>
-    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+    public override Task<long> ReadHighestSequenceNrAsync(
+        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         _store.Writer.RecoverAsync(
-            _store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId), fromSequenceNr, _caller.Value?.DeletedTo, cancellationToken);
+            _store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId),
+            fromSequenceNr,
+            _caller.Value?.DeletedTo,
+            cancellationToken);
 
     /// <inheritdoc/>
     public override async Task ReplayMessagesAsync(
@@ -33,10 +42,16 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
         var replayed = 0L;
         var events = _store.Reader.ReadAsync(
-            persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, _caller.Value?.DeletedTo, CancellationToken.None);
+            persistenceId,
+            fromSequenceNr,
+            toSequenceNr,
+            refreshInterval: null,
+            _caller.Value?.DeletedTo,
+            CancellationToken.None);
         await foreach (var stored in events.ConfigureAwait(false))
         {
-            recoveryCallback(await stored.DeserializeAsync(_store.Payloads, CancellationToken.None).ConfigureAwait(false));
+            recoveryCallback(
+                await stored.DeserializeAsync(_store.Payloads, CancellationToken.None).ConfigureAwait(false));
             replayed++;
             if (replayed == max)
             {
@@ -88,8 +103,10 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     }
 
     /// <inheritdoc/>
-    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _store.Writer.DeleteAsync(_store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId), toSequenceNr, cancellationToken);
+    protected override Task DeleteMessagesToAsync(
+        string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
+        _store.Writer.DeleteAsync(
+            _store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId), toSequenceNr, cancellationToken);
 
     private Caller BeginReplay(ReplayMessages replay)
     {

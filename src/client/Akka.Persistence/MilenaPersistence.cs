@@ -7,7 +7,9 @@ using Milena.Akka.Persistence.Storage;
 
 namespace Milena.Akka.Persistence;
 
-/// <summary>Makes Milena the journal and the snapshot store of an actor system. The client is that of <c>GetMilenaClient</c>.</summary>
+/// <summary>
+/// Makes Milena the journal and the snapshot store of an actor system. The client is that of <c>GetMilenaClient</c>.
+/// </summary>
 public static class MilenaPersistence
 {
     /// <summary>The id of the journal plug-in.</summary>
@@ -16,10 +18,17 @@ public static class MilenaPersistence
     /// <summary>The id of the snapshot store plug-in.</summary>
     public const string SnapshotStoreId = "akka.persistence.snapshot-store.milena";
 
-    /// <summary>Defines the plug-ins and makes them the default. Use it as a fallback of a configuration that is written in HOCON.</summary>
-    public static Config Configuration { get; } = ConfigurationFactory.FromResource("reference.conf", typeof(MilenaPersistence).Assembly);
+    /// <summary>
+    /// Defines the plug-ins and makes them the default. Use it as a fallback of a configuration that is written in
+    /// HOCON.
+    /// </summary>
+    public static Config Configuration { get; } = ConfigurationFactory.FromResource(
+        "reference.conf", typeof(MilenaPersistence).Assembly);
 
-    /// <summary>Keeps events in a topic, and snapshots in <c>&lt;topic&gt;-state</c>. Missing topics are created at their first use.</summary>
+    /// <summary>
+    /// Keeps events in a topic, and snapshots in <c>&lt;topic&gt;-state</c>. Missing topics are created at their first
+    /// use.
+    /// </summary>
     /// <param name="configure">Gets the options of the section <c>milena.persistence</c>, or else the defaults.</param>
     /// <param name="journal">Adds event adapters and health checks.</param>
     public static AkkaConfigurationBuilder WithMilenaPersistence(

@@ -15,11 +15,17 @@ namespace Milena.Akka.Persistence;
 public sealed class MilenaReadJournalProvider(ExtendedActorSystem system, Config config) : IReadJournalProvider
 {
     /// <inheritdoc/>
-    public IReadJournal GetReadJournal() => new MilenaReadJournal(system, config.GetString("write-plugin", MilenaPersistence.JournalId));
+    public IReadJournal GetReadJournal() =>
+        new MilenaReadJournal(system, config.GetString("write-plugin", MilenaPersistence.JournalId));
 }
 
-/// <summary>The queries of Akka.Persistence.Query. Events of one persistence id come in their order; there is no order across partitions.</summary>
-/// <remarks>Only the queries by persistence id use the key index and leave out deleted events. The others read the whole topic.</remarks>
+/// <summary>
+/// The queries of Akka.Persistence.Query. Events of one persistence id come in their order; there is no order across
+/// partitions.
+/// </summary>
+/// <remarks>
+/// Only the queries by persistence id use the key index and leave out deleted events. The others read the whole topic.
+/// </remarks>
 public sealed class MilenaReadJournal :
     IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery, IEventsByTagQuery, ICurrentEventsByTagQuery,
     IAllEventsQuery, ICurrentAllEventsQuery, IPersistenceIdsQuery, ICurrentPersistenceIdsQuery
@@ -34,7 +40,8 @@ public sealed class MilenaReadJournal :
     {
         if (!system.Settings.Config.HasPath(journalId))
         {
-            throw new ConfigurationException($"The configuration has no journal {journalId}. Add {nameof(MilenaPersistence)}.Configuration to it.");
+            throw new ConfigurationException(
+                $"The configuration has no journal {journalId}. Add {nameof(MilenaPersistence)}.Configuration to it.");
         }
 
         var journal = system.Settings.Config.GetConfig(journalId);
@@ -42,25 +49,37 @@ public sealed class MilenaReadJournal :
         _adapters = AkkaPersistence.Instance.Apply(system).AdaptersFor(journalId);
     }
 
-    /// <summary>Stored and new events of one persistence id, within inclusive bounds. An event's offset is its sequence number.</summary>
-    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
-        CreateSource(cancellation => ReadByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, _store.Options.RefreshInterval, cancellation));
+    /// <summary>
+    /// Stored and new events of one persistence id, within inclusive bounds. An event's offset is its sequence number.
+    /// </summary>
+    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(
+        string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        CreateSource(
+            cancellation => ReadByIdAsync(
+                persistenceId, fromSequenceNr, toSequenceNr, _store.Options.RefreshInterval, cancellation));
 
     /// <summary>As <see cref="EventsByPersistenceId"/>, but completes after the stored events.</summary>
-    public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
-        CreateSource(cancellation => ReadByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, cancellation));
+    public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(
+        string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        CreateSource(
+            cancellation =>
+                ReadByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, cancellation));
 
     /// <summary>Stored and new events with a tag.</summary>
     /// <inheritdoc cref="AllEvents" path="/param"/>
     public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset = null) =>
-        CreateSource(cancellation => ScanAsync(offset, isLive: true, stored => stored.Tags.Contains(tag), cancellation));
+        CreateSource(
+            cancellation => ScanAsync(offset, isLive: true, stored => stored.Tags.Contains(tag), cancellation));
 
     /// <summary>As <see cref="EventsByTag"/>, but completes after the stored events.</summary>
     public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset = null) =>
-        CreateSource(cancellation => ScanAsync(offset, isLive: false, stored => stored.Tags.Contains(tag), cancellation));
+        CreateSource(
+            cancellation => ScanAsync(offset, isLive: false, stored => stored.Tags.Contains(tag), cancellation));
 
     /// <summary>Stored and new events of all persistence ids.</summary>
-    /// <param name="offset">The <see cref="JournalOffset"/> of the last processed event. Null or <see cref="NoOffset"/> for the beginning.</param>
+    /// <param name="offset">
+    /// The <see cref="JournalOffset"/> of the last processed event. Null or <see cref="NoOffset"/> for the beginning.
+    /// </param>
     public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset = null) =>
         CreateSource(cancellation => ScanAsync(offset, isLive: true, _ => true, cancellation));
 
@@ -78,18 +97,25 @@ public sealed class MilenaReadJournal :
         Source.FromGraph(new EnumerableSource<T>(read));
 
     private Source<string, NotUsed> CreatePersistenceIdSource(bool isLive) =>
-        CreateSource(cancellation => TopicScan.ReadAsync(_store.Topics, offset: null, isLive, stored => stored.IsFirst, cancellation))
+        CreateSource(
+            cancellation =>
+                TopicScan.ReadAsync(_store.Topics, offset: null, isLive, stored => stored.IsFirst, cancellation))
             .Select(found => found.Event.PersistenceId);
 
     private async IAsyncEnumerable<EventEnvelope> ReadByIdAsync(
-        string persistenceId, long from, long to, TimeSpan? refreshInterval, [EnumeratorCancellation] CancellationToken cancellation)
+        string persistenceId,
+        long from,
+        long to,
+        TimeSpan? refreshInterval,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var events = _store.Reader.ReadAsync(persistenceId, from, to, refreshInterval, deletedTo: null, cancellation);
         await foreach (var stored in events.ConfigureAwait(false))
         {
             var before = new Sequence(stored.SequenceNr - 1);
             var after = new Sequence(stored.SequenceNr);
-            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation).ConfigureAwait(false))
+            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation)
+                .ConfigureAwait(false))
             {
                 yield return envelope;
             }
@@ -97,18 +123,26 @@ public sealed class MilenaReadJournal :
     }
 
     private async IAsyncEnumerable<EventEnvelope> ScanAsync(
-        Offset? offset, bool isLive, Func<StoredEvent, bool> matches, [EnumeratorCancellation] CancellationToken cancellation)
+        Offset? offset,
+        bool isLive,
+        Func<StoredEvent, bool> matches,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var (stored, before, after) in TopicScan.ReadAsync(_store.Topics, offset, isLive, matches, cancellation).ConfigureAwait(false))
+        await foreach (var (stored, before, after) in TopicScan.ReadAsync(
+            _store.Topics, offset, isLive, matches, cancellation).ConfigureAwait(false))
         {
-            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation).ConfigureAwait(false))
+            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation)
+                .ConfigureAwait(false))
             {
                 yield return envelope;
             }
         }
     }
 
-    /// <summary>An adapter may make several events of one. Only the last gets the offset after it, so that a resumed query loses none.</summary>
+    /// <summary>
+    /// An adapter may make several events of one. Only the last gets the offset after it, so that a resumed query loses
+    /// none.
+    /// </summary>
     private async ValueTask<IEnumerable<EventEnvelope>> CreateEnvelopesAsync(
         StoredEvent stored, Offset before, Offset after, CancellationToken cancellation)
     {
@@ -119,7 +153,12 @@ public sealed class MilenaReadJournal :
         {
             var offset = index == events.Count - 1 ? after : before;
             return new EventEnvelope(
-                offset, persistent.PersistenceId, persistent.SequenceNr, adapted, persistent.Timestamp, [.. stored.Tags]);
+                offset,
+                persistent.PersistenceId,
+                persistent.SequenceNr,
+                adapted,
+                persistent.Timestamp,
+                [.. stored.Tags]);
         });
     }
 }

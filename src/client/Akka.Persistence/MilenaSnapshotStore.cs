@@ -11,7 +11,9 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 {
     private readonly Store _store = Store.OfPlugin(Context.System, config);
 
-    /// <summary>Akka's deletion after a failed save is skipped: it would hit a good snapshot with the same sequence number.</summary>
+    /// <summary>
+    /// Akka's deletion after a failed save is skipped: it would hit a good snapshot with the same sequence number.
+    /// </summary>
     private readonly ConditionalWeakTable<SnapshotMetadata, SaveSnapshotFailure> _failedSaves = [];
 
     /// <inheritdoc/>
@@ -28,7 +30,10 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     /// <inheritdoc/>
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _store.Snapshots.LoadAsync(_store.Incarnations.GetOrCreate(Sender, persistenceId), entry => Matches(criteria, entry), cancellationToken);
+        _store.Snapshots.LoadAsync(
+            _store.Incarnations.GetOrCreate(Sender, persistenceId),
+            entry => Matches(criteria, entry),
+            cancellationToken);
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
@@ -62,7 +67,8 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     }
 
     /// <inheritdoc/>
-    protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+    protected override Task DeleteAsync(
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
         _store.Snapshots.DeleteAsync(persistenceId, entry => Matches(criteria, entry), cancellationToken);
 
     private static bool Matches(SnapshotSelectionCriteria criteria, Snapshots.Entry entry)

@@ -3,7 +3,10 @@ using Milena.Client;
 
 namespace Milena.Akka.Persistence;
 
-/// <summary>Where events and snapshots are kept, and in which format. Names in parentheses are the keys in <c>milena.persistence</c>.</summary>
+/// <summary>
+/// Where events and snapshots are kept, and in which format. Names in parentheses are the keys in
+/// <c>milena.persistence</c>.
+/// </summary>
 public sealed class PersistenceOptions
 {
     private readonly Dictionary<string, NamedType> _byName = [];
@@ -16,25 +19,32 @@ public sealed class PersistenceOptions
     /// <summary>The partitions of a topic that is created. They cannot be changed later (<c>partitions</c>).</summary>
     public int Partitions { get; set; } = 8;
 
-    /// <summary>The replicas of a topic that is created; null for three, or as many as there are brokers (<c>replication-factor</c>).</summary>
+    /// <summary>
+    /// The replicas of a topic that is created; null for three, or as many as there are brokers
+    /// (<c>replication-factor</c>).
+    /// </summary>
     public int? ReplicationFactor { get; set; }
 
-    /// <summary>How many snapshots of one persistence id are kept. Saving one more deletes the oldest (<c>max-snapshots</c>).</summary>
+    /// <summary>
+    /// How many snapshots of one persistence id are kept. Saving one more deletes the oldest (<c>max-snapshots</c>).
+    /// </summary>
     public int MaxSnapshots { get; set; } = 100;
 
     /// <summary>How often a live query by persistence id asks for new events (<c>refresh-interval</c>).</summary>
     public TimeSpan RefreshInterval { get; set; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// Whether Akka's serializers write and read the types that were not added here. Akka's default serializer creates whatever type a record
-    /// names (<c>akka-serialization</c>).
+    /// Whether Akka's serializers write and read the types that were not added here. Akka's default serializer creates
+    /// whatever type a record names (<c>akka-serialization</c>).
     /// </summary>
     public bool AkkaSerialization { get; set; } = true;
 
     internal string Topic { get; set; } = "";
 
     /// <summary>Stores events or snapshots of a type as plain JSON (<c>json-types</c>).</summary>
-    /// <typeparam name="T">An interface or abstract class stands for all its implementations in its assembly, each under its own name.</typeparam>
+    /// <typeparam name="T">
+    /// An interface or abstract class stands for all its implementations in its assembly, each under its own name.
+    /// </typeparam>
     /// <param name="name">Identifies the type in the topic. Null for the type's name without its namespace.</param>
     /// <exception cref="ArgumentException">The name or the type was added already.</exception>
     public PersistenceOptions AddJson<T>(string? name = null)
@@ -46,7 +56,10 @@ public sealed class PersistenceOptions
         }
 
         var types = typeof(T).Assembly.GetTypes()
-            .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false } && type.IsAssignableTo(typeof(T))).ToList();
+            .Where(
+                type => type is { IsAbstract: false, ContainsGenericParameters: false }
+                    && type.IsAssignableTo(typeof(T)))
+            .ToList();
         if (types.Count == 0)
         {
             throw new ArgumentException($"The assembly of {typeof(T)} has no implementation of it.");
@@ -56,7 +69,9 @@ public sealed class PersistenceOptions
         return this;
     }
 
-    /// <summary>Stores events or snapshots of exactly this type with a serde, such as one of a schema registry.</summary>
+    /// <summary>
+    /// Stores events or snapshots of exactly this type with a serde, such as one of a schema registry.
+    /// </summary>
     /// <param name="name">Identifies the type in the topic. Null for the type's name without its namespace.</param>
     /// <exception cref="ArgumentException">The name or the type was added already, or the type is abstract.</exception>
     public PersistenceOptions Add<T>(ISerde<T> serde, string? name = null)

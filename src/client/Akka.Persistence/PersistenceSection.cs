@@ -8,7 +8,10 @@ internal static class PersistenceSection
 {
     public const string Default = "milena.persistence";
 
-    /// <summary>Akka deletes a snapshot whose save has failed. If that save had displaced the only other one, none would be left.</summary>
+    /// <summary>
+    /// Akka deletes a snapshot whose save has failed. If that save had displaced the only other one, none would be
+    /// left.
+    /// </summary>
     private const int MinSnapshots = 2;
 
     /// <summary>The list of a persistence id's snapshots is one record.</summary>
@@ -34,7 +37,8 @@ internal static class PersistenceSection
             { Topic: null or "" } => "topic is missing",
             { Partitions: < 1 } => "partitions must be above zero",
             { ReplicationFactor: < 1 } => "replication-factor must be above zero",
-            { MaxSnapshots: < MinSnapshots or > MaxSnapshots } => $"max-snapshots must be from {MinSnapshots} to {MaxSnapshots}",
+            { MaxSnapshots: < MinSnapshots or > MaxSnapshots } =>
+                $"max-snapshots must be from {MinSnapshots} to {MaxSnapshots}",
             { RefreshInterval.Ticks: <= 0 } => "refresh-interval must be above zero",
             _ => null,
         };
@@ -53,14 +57,16 @@ internal static class PersistenceSection
             return;
         }
 
-        var section = config.GetValue(path).GetObject() ?? throw new ConfigurationException($"The setting {path} must be a section.");
+        var section = config.GetValue(path).GetObject()
+            ?? throw new ConfigurationException($"The setting {path} must be a section.");
         foreach (var (key, value) in section.Items)
         {
             try
             {
                 ApplySetting(key, value, options);
             }
-            catch (Exception e) when (e is FormatException or OverflowException or ArgumentException or NotSupportedException)
+            catch (Exception e)
+                when (e is FormatException or OverflowException or ArgumentException or NotSupportedException)
             {
                 throw new ConfigurationException($"The setting {path}.{key} is wrong. {e.Message}", e);
             }

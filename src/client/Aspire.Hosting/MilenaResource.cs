@@ -2,7 +2,10 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace Milena.Aspire.Hosting;
 
-/// <summary>A node that runs as a process of the app host, with endpoints <c>kafka</c>, <c>console</c>, <c>registry</c> and <c>health</c>.</summary>
+/// <summary>
+/// A node that runs as a process of the app host, with endpoints <c>kafka</c>, <c>console</c>, <c>registry</c> and
+/// <c>health</c>.
+/// </summary>
 public sealed class MilenaResource : ExecutableResource, IResourceWithConnectionString
 {
     internal const string Kafka = "kafka";
@@ -20,5 +23,8 @@ public sealed class MilenaResource : ExecutableResource, IResourceWithConnection
         ReferenceExpression.Create($"{new EndpointReference(this, Kafka).Property(EndpointProperty.HostAndPort)}");
 
     IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties() =>
-        [new("SchemaRegistryUrl", ReferenceExpression.Create($"{new EndpointReference(this, Registry).Property(EndpointProperty.Url)}"))];
+        [
+            new("SchemaRegistryUrl", ReferenceExpression.Create(
+                $"{new EndpointReference(this, Registry).Property(EndpointProperty.Url)}")),
+        ];
 }

@@ -7,16 +7,20 @@ namespace Milena.Aspire.Hosting;
 public static class MilenaResources
 {
     /// <summary>
-    /// Adds a node for development, without logins, on ports of 127.0.0.1 that Aspire chooses. It is healthy when it serves clients, and the
-    /// dashboard links to its console.
+    /// Adds a node for development, without logins, on ports of 127.0.0.1 that Aspire chooses. It is healthy when it
+    /// serves clients, and the dashboard links to its console.
     /// </summary>
     /// <param name="builder">The app host's builder.</param>
-    /// <param name="name">The name of the resource, and of the connection string that <c>WithReference</c> gives to an application.</param>
+    /// <param name="name">
+    /// The name of the resource, and of the connection string that <c>WithReference</c> gives to an application.
+    /// </param>
     /// <param name="port">A fixed port for Kafka clients, such as 9092; null for any free one.</param>
-    /// <param name="data">The node's folder, kept between runs; relative to the app host's. Null for <c>obj/milena/</c> and the name.</param>
+    /// <param name="data">
+    /// The node's folder, kept between runs; relative to the app host's. Null for <c>obj/milena/</c> and the name.
+    /// </param>
     /// <remarks>
-    /// The program <c>milena</c> must be on the PATH, or named with <c>WithCommand</c>; otherwise the resource fails to start. The node is not
-    /// published: a deployment names its cluster with <c>AddConnectionString</c>.
+    /// The program <c>milena</c> must be on the PATH, or named with <c>WithCommand</c>; otherwise the resource fails to
+    /// start. The node is not published: a deployment names its cluster with <c>AddConnectionString</c>.
     /// </remarks>
     /// <exception cref="ArgumentException">Aspire allows no resource of this name.</exception>
     /// <exception cref="DistributedApplicationException">Another resource has this name.</exception>
@@ -30,10 +34,14 @@ public static class MilenaResources
             .WithHttpEndpoint(name: MilenaResource.Registry)
             .WithHttpEndpoint(name: MilenaResource.Health)
             .WithArgs(
-                "start", "--data", Path.GetFullPath(data ?? Path.Combine("obj", "milena", name), builder.AppHostDirectory),
-                "--listen", GetListenAddress(MilenaResource.Kafka), "--console-listen", GetListenAddress(MilenaResource.Console),
-                "--registry-listen", GetListenAddress(MilenaResource.Registry), "--metrics-listen", GetListenAddress(MilenaResource.Health),
-                "--cluster-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
+                "start", "--data",
+                Path.GetFullPath(data ?? Path.Combine("obj", "milena", name), builder.AppHostDirectory),
+                "--listen", GetListenAddress(MilenaResource.Kafka), "--console-listen",
+                GetListenAddress(MilenaResource.Console),
+                "--registry-listen", GetListenAddress(MilenaResource.Registry), "--metrics-listen",
+                GetListenAddress(MilenaResource.Health),
+                "--cluster-listen", "127.0.0.1:0", "--rest-listen", "127.0.0.1:0", "--connect-listen", "127.0.0.1:0",
+                "--sql-listen", "127.0.0.1:0",
                 "--set", "group.initial.rebalance.delay.ms=0")
             .WithHttpHealthCheck("/health/ready", endpointName: MilenaResource.Health)
             .WithUrlForEndpoint(MilenaResource.Console, url => url.DisplayText = "Console")
@@ -42,6 +50,7 @@ public static class MilenaResources
             .ExcludeFromManifest();
 
         ReferenceExpression GetListenAddress(string endpoint) =>
-            ReferenceExpression.Create($"127.0.0.1:{new EndpointReference(resource, endpoint).Property(EndpointProperty.TargetPort)}");
+            ReferenceExpression.Create(
+                $"127.0.0.1:{new EndpointReference(resource, endpoint).Property(EndpointProperty.TargetPort)}");
     }
 }

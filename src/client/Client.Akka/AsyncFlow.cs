@@ -6,7 +6,10 @@ namespace Milena.Client.Akka;
 
 internal static class AsyncFlow
 {
-    /// <summary>Like <c>SelectAsync</c>, but the supervision strategy gets the error itself instead of an <see cref="AggregateException"/>.</summary>
+    /// <summary>
+    /// Like <c>SelectAsync</c>, but the supervision strategy gets the error itself instead of an
+    /// <see cref="AggregateException"/>.
+    /// </summary>
     public static Flow<TIn, TOut, NotUsed> Of<TIn, TOut>(int parallelism, Func<TIn, Task<TOut>> select)
     {
         return Flow.Create<TIn>().SelectAsync(parallelism, SelectCapturingErrorAsync).Select(static result =>

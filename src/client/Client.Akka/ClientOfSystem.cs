@@ -12,23 +12,36 @@ namespace Milena.Client.Akka;
 /// <summary>Gives the actors and streams of an actor system their client.</summary>
 public static class ClientOfSystem
 {
-    /// <summary>Gives the actor system a client of its own, which is disposed with it, after the sources that use it have ended.</summary>
+    /// <summary>
+    /// Gives the actor system a client of its own, which is disposed with it, after the sources that use it have ended.
+    /// </summary>
     /// <param name="addresses">As for <see cref="MilenaClient.Connect(string, ClientOptions?)"/>.</param>
-    /// <param name="options">Without <see cref="ClientOptions.Logs"/>, the client logs where the application does.</param>
-    public static AkkaConfigurationBuilder WithMilenaClient(this AkkaConfigurationBuilder builder, string addresses, ClientOptions? options = null) =>
+    /// <param name="options">
+    /// Without <see cref="ClientOptions.Logs"/>, the client logs where the application does.
+    /// </param>
+    public static AkkaConfigurationBuilder WithMilenaClient(
+        this AkkaConfigurationBuilder builder, string addresses, ClientOptions? options = null) =>
         builder.AddSetup(new ClientSetup(addresses, options ?? new ClientOptions()));
 
-    /// <summary>Gives the actor system one of the application's clients, such as a keyed service. It is not disposed with the system.</summary>
-    public static AkkaConfigurationBuilder WithMilenaClient(this AkkaConfigurationBuilder builder, MilenaClient client) =>
+    /// <summary>
+    /// Gives the actor system one of the application's clients, such as a keyed service. It is not disposed with the
+    /// system.
+    /// </summary>
+    public static AkkaConfigurationBuilder WithMilenaClient(
+        this AkkaConfigurationBuilder builder, MilenaClient client) =>
         builder.AddSetup(new ClientSetup(client));
 
     /// <summary>
-    /// The client that <c>WithMilenaClient</c> gave to this actor system; else the one among the services of the application; else one with the
-    /// settings in <c>milena.client.kafka-clients</c>, which is disposed with the system.
+    /// The client that <c>WithMilenaClient</c> gave to this actor system; else the one among the services of the
+    /// application; else one with the settings in <c>milena.client.kafka-clients</c>, which is disposed with the
+    /// system.
     /// </summary>
     /// <exception cref="InvalidOperationException">There is none.</exception>
-    /// <exception cref="ConfigurationException">The section has an unknown key or a wrong value, or lacks <c>bootstrap.servers</c>.</exception>
-    public static MilenaClient GetMilenaClient(this ActorSystem system) => system.WithExtension<ClientExtension, ClientExtensionProvider>().Client;
+    /// <exception cref="ConfigurationException">
+    /// The section has an unknown key or a wrong value, or lacks <c>bootstrap.servers</c>.
+    /// </exception>
+    public static MilenaClient GetMilenaClient(this ActorSystem system) =>
+        system.WithExtension<ClientExtension, ClientExtensionProvider>().Client;
 
     private sealed class ClientSetup : Setup
     {
@@ -78,7 +91,8 @@ public static class ClientOfSystem
             return HoconSection.Read(system, HoconSection.Client, path: null, static section =>
             {
                 var addresses = section.ReadKafkaSetting("bootstrap.servers")
-                    ?? throw new ConfigurationException($"The setting {HoconSection.Client}.kafka-clients.bootstrap.servers is missing.");
+                    ?? throw new ConfigurationException(
+                        $"The setting {HoconSection.Client}.kafka-clients.bootstrap.servers is missing.");
                 var options = section.Apply(KafkaSettings.OfClient, new ClientOptions()) with
                 {
                     Security = section.ReadSecurityOptions(),
@@ -97,11 +111,12 @@ public static class ClientOfSystem
             }
 
             var client = MilenaClient.Connect(setup.Addresses, options);
-            CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "milena-client", async () =>
-            {
-                await client.DisposeAsync().ConfigureAwait(false);
-                return Done.Instance;
-            });
+            CoordinatedShutdown.Get(system).AddTask(
+                CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "milena-client", async () =>
+                {
+                    await client.DisposeAsync().ConfigureAwait(false);
+                    return Done.Instance;
+                });
             return client;
         }
 

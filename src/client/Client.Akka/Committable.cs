@@ -9,13 +9,17 @@ public interface ICommittable
     IReadOnlyCollection<CommittableOffset> Offsets { get; }
 
     /// <summary>Commits now. For many records, a <see cref="Committer"/> costs the cluster less.</summary>
-    /// <remarks>Offsets of partitions that were revoked meanwhile are skipped. The next reader of such a partition gets the records again.</remarks>
+    /// <remarks>
+    /// Offsets of partitions that were revoked meanwhile are skipped. The next reader of such a partition gets the
+    /// records again.
+    /// </remarks>
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
     Task CommitAsync(CancellationToken cancellation = default);
 }
 
 /// <summary>A record, and what to commit when it is processed.</summary>
-public sealed record CommittableMessage<TKey, TValue>(ConsumedRecord<TKey, TValue> Record, ICommittable CommittableOffset);
+public sealed record CommittableMessage<TKey, TValue>(
+    ConsumedRecord<TKey, TValue> Record, ICommittable CommittableOffset);
 
 /// <summary>The place of one record in its partition.</summary>
 public sealed record CommittableOffset : ICommittable
@@ -51,7 +55,10 @@ public sealed record CommittableOffset : ICommittable
         return Lease.Committer.CommitAsync([Lease], cancellation);
     }
 
-    /// <summary>Marks the record as processed. Its offset is then committed at the latest when the partition is revoked or the source ends.</summary>
+    /// <summary>
+    /// Marks the record as processed. Its offset is then committed at the latest when the partition is revoked or the
+    /// source ends.
+    /// </summary>
     internal void MarkProcessed() => Lease.MarkProcessed(new CommittedOffset(Offset + 1, Metadata, LeaderEpoch));
 }
 
@@ -91,6 +98,8 @@ public sealed class CommittableOffsetBatch : ICommittable
         }
 
         // A batch may come from merged streams, so commit each partition through its own consumer.
-        return Task.WhenAll(_latest.Keys.GroupBy(lease => lease.Committer).Select(group => group.Key.CommitAsync([.. group], cancellation)));
+        return Task.WhenAll(
+            _latest.Keys.GroupBy(lease => lease.Committer)
+                .Select(group => group.Key.CommitAsync([.. group], cancellation)));
     }
 }

@@ -18,16 +18,25 @@ public sealed record CommitterSettings
     /// <summary>Reads <c>max-batch</c> and <c>max-interval</c> from <c>milena.committer</c>.</summary>
     /// <param name="system">The actor system with the configuration.</param>
     /// <param name="path">Another section, whose settings come on top; null for none.</param>
-    /// <exception cref="ConfigurationException">That section does not exist, a key is unknown, or a value is wrong.</exception>
+    /// <exception cref="ConfigurationException">
+    /// That section does not exist, a key is unknown, or a value is wrong.
+    /// </exception>
     public static CommitterSettings Create(ActorSystem system, string? path = null)
     {
         var defaults = new CommitterSettings();
         return HoconSection.Read(system, HoconSection.Committer, path, section =>
-            defaults with { MaxBatch = section.ReadNumber("max-batch", defaults.MaxBatch), MaxInterval = section.ReadDuration("max-interval", defaults.MaxInterval) });
+            defaults with
+            {
+                MaxBatch = section.ReadNumber("max-batch", defaults.MaxBatch),
+                MaxInterval = section.ReadDuration("max-interval", defaults.MaxInterval),
+            });
     }
 }
 
-/// <summary>Commits processed offsets in batches. At most one commit is in flight; meanwhile the stream continues for up to one more batch.</summary>
+/// <summary>
+/// Commits processed offsets in batches. At most one commit is in flight; meanwhile the stream continues for up to one
+/// more batch.
+/// </summary>
 /// <remarks>Fails with a <see cref="ClientException"/> when the group does not respond in time, or refuses.</remarks>
 public static class Committer
 {
@@ -36,13 +45,19 @@ public static class Committer
     public static Sink<ICommittable, Task<Done>> Sink(CommitterSettings? settings = null) =>
         BatchFlow(settings).ToMaterialized(global::Akka.Streams.Dsl.Sink.Ignore<ICommittable>(), Keep.Right);
 
-    /// <summary>Commits the contexts of a stream from <see cref="MilenaConsumer.SourceWithOffsetContext"/>, after its <c>AsSource</c>.</summary>
+    /// <summary>
+    /// Commits the contexts of a stream from <see cref="MilenaConsumer.SourceWithOffsetContext"/>, after its
+    /// <c>AsSource</c>.
+    /// </summary>
     /// <returns>Materializes a task that completes after the last commit.</returns>
     public static Sink<(T, ICommittable), Task<Done>> SinkWithOffsetContext<T>(CommitterSettings? settings = null) =>
-        global::Akka.Streams.Dsl.Flow.Create<(T, ICommittable)>().Select(static element => element.Item2).ToMaterialized(Sink(settings), Keep.Right);
+        global::Akka.Streams.Dsl.Flow.Create<(T, ICommittable)>()
+            .Select(static element => element.Item2)
+            .ToMaterialized(Sink(settings), Keep.Right);
 
     /// <summary>Gives one element for each commit.</summary>
-    public static Flow<ICommittable, Done, NotUsed> Flow(CommitterSettings? settings = null) => BatchFlow(settings).Select(static _ => Done.Instance);
+    public static Flow<ICommittable, Done, NotUsed> Flow(CommitterSettings? settings = null) =>
+        BatchFlow(settings).Select(static _ => Done.Instance);
 
     /// <summary>Gives each batch after it is committed.</summary>
     public static Flow<ICommittable, ICommittable, NotUsed> BatchFlow(CommitterSettings? settings = null) =>

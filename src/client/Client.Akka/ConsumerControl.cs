@@ -7,7 +7,8 @@ public interface IConsumerControl
     Task IsShutdown { get; }
 
     /// <summary>
-    /// Stops the source. It emits no more records, and the stream completes after the last one. Records in flight can still be committed.
+    /// Stops the source. It emits no more records, and the stream completes after the last one. Records in flight can
+    /// still be committed.
     /// </summary>
     Task StopAsync();
 
@@ -15,8 +16,13 @@ public interface IConsumerControl
     Task ShutdownAsync();
 }
 
-/// <summary>Shuts a stream down gracefully: all emitted records are processed and committed, and then the consumer leaves its group.</summary>
-/// <remarks>Made from what a source and a sink materialize: <c>.ToMaterialized(sink, DrainingControl.Create)</c>.</remarks>
+/// <summary>
+/// Shuts a stream down gracefully: all emitted records are processed and committed, and then the consumer leaves its
+/// group.
+/// </summary>
+/// <remarks>
+/// Made from what a source and a sink materialize: <c>.ToMaterialized(sink, DrainingControl.Create)</c>.
+/// </remarks>
 public sealed class DrainingControl<T>(IConsumerControl control, Task<T> streamCompletion)
 {
     /// <summary>What the source materialized.</summary>
@@ -25,7 +31,10 @@ public sealed class DrainingControl<T>(IConsumerControl control, Task<T> streamC
     /// <summary>What the sink materialized.</summary>
     public Task<T> StreamCompletion => streamCompletion;
 
-    /// <summary>Ends the source, waits for the rest of its stream, and leaves the group. Throws the error of a stream that has failed.</summary>
+    /// <summary>
+    /// Ends the source, waits for the rest of its stream, and leaves the group. Throws the error of a stream that has
+    /// failed.
+    /// </summary>
     /// <returns>The result of the stream.</returns>
     public Task<T> DrainAndShutdownAsync() => control.DrainAndShutdownAsync(streamCompletion);
 }
@@ -34,7 +43,8 @@ public sealed class DrainingControl<T>(IConsumerControl control, Task<T> streamC
 public static class DrainingControl
 {
     /// <summary>Combines what a source and a sink materialize. Pass it to <c>ToMaterialized</c>.</summary>
-    public static DrainingControl<T> Create<T>(IConsumerControl control, Task<T> streamCompletion) => new(control, streamCompletion);
+    public static DrainingControl<T> Create<T>(IConsumerControl control, Task<T> streamCompletion) =>
+        new(control, streamCompletion);
 
     /// <summary>Ends the source, waits for the rest of its stream, and leaves the group.</summary>
     /// <param name="streamCompletion">What the last sink of the stream materialized.</param>

@@ -9,7 +9,8 @@ namespace Milena.Client.Akka;
 public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string? Group)
 {
     /// <summary>
-    /// <see cref="ConsumerOptions.AutoCommitInterval"/> has no effect: the stream commits explicitly, or stores its offsets itself.
+    /// <see cref="ConsumerOptions.AutoCommitInterval"/> has no effect: the stream commits explicitly, or stores its
+    /// offsets itself.
     /// </summary>
     public ConsumerOptions Options { get; init; } = new();
 
@@ -20,23 +21,26 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
     public ISerde<TValue>? Values { get; init; }
 
     /// <summary>
-    /// How long a committable source that has ended stays in its group while records that it gave are not committed yet. A source that
-    /// failed leaves at once.
+    /// How long a committable source that has ended stays in its group while records that it gave are not committed
+    /// yet. A source that failed leaves at once.
     /// </summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long a revocation waits for the stream to process the partition's records in flight. The next reader gets the unprocessed ones again.
+    /// How long a revocation waits for the stream to process the partition's records in flight. The next reader gets
+    /// the unprocessed ones again.
     /// </summary>
     public TimeSpan RevokeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Reads <c>stop-timeout</c>, <c>wait-close-partition</c> and the consumer's settings in <c>kafka-clients</c>, such as <c>group.id</c>, from
-    /// <c>milena.consumer</c>, and uses the actor system's client.
+    /// Reads <c>stop-timeout</c>, <c>wait-close-partition</c> and the consumer's settings in <c>kafka-clients</c>, such
+    /// as <c>group.id</c>, from <c>milena.consumer</c>, and uses the actor system's client.
     /// </summary>
     /// <param name="system">The actor system with the configuration.</param>
     /// <param name="path">Another section, whose settings come on top; null for none.</param>
-    /// <exception cref="ConfigurationException">That section does not exist, a key is unknown, or a value is wrong.</exception>
+    /// <exception cref="ConfigurationException">
+    /// That section does not exist, a key is unknown, or a value is wrong.
+    /// </exception>
     /// <exception cref="InvalidOperationException">The actor system has no client.</exception>
     public static ConsumerSettings<TKey, TValue> Create(ActorSystem system, string? path = null)
     {

@@ -33,27 +33,32 @@ internal sealed class HoconSection
             }
             else if (section != defaultPath || config.HasPath(section))
             {
-                throw new ConfigurationException($"The configuration of the actor system '{system.Name}' has no section {section}.");
+                throw new ConfigurationException(
+                    $"The configuration of the actor system '{system.Name}' has no section {section}.");
             }
         }
     }
 
     /// <inheritdoc cref="HoconSection(ActorSystem, string, string)" path="/param"/>
-    /// <exception cref="ConfigurationException">The section does not exist, a value is wrong, or a key is unknown.</exception>
+    /// <exception cref="ConfigurationException">
+    /// The section does not exist, a value is wrong, or a key is unknown.
+    /// </exception>
     public static T Read<T>(ActorSystem system, string defaultPath, string? path, Func<HoconSection, T> read)
     {
         var section = new HoconSection(system, defaultPath, path);
         var result = read(section);
         if (section._unread.Count != 0)
         {
-            throw new ConfigurationException($"Unknown settings: {string.Join(", ", section._unread.Values.Select(entry => entry.Path).Order())}.");
+            throw new ConfigurationException(
+                $"Unknown settings: {string.Join(", ", section._unread.Values.Select(entry => entry.Path).Order())}.");
         }
 
         return result;
     }
 
     /// <summary>A duration above zero, such as <c>500ms</c>.</summary>
-    public TimeSpan ReadDuration(string key, TimeSpan defaultValue) => TakeSetting(key, defaultValue, ParsePositiveDuration);
+    public TimeSpan ReadDuration(string key, TimeSpan defaultValue) =>
+        TakeSetting(key, defaultValue, ParsePositiveDuration);
 
     /// <summary>A whole number above zero.</summary>
     public int ReadNumber(string key, int defaultValue) => TakeSetting(key, defaultValue, ParsePositiveNumber);
@@ -114,7 +119,8 @@ internal sealed class HoconSection
         return number;
     }
 
-    private static string ParseText(HoconValue value) => value.IsString() ? value.GetString().Trim() : string.Join(',', value.GetStringList());
+    private static string ParseText(HoconValue value) =>
+        value.IsString() ? value.GetString().Trim() : string.Join(',', value.GetStringList());
 
     private T TakeSetting<T>(string key, T defaultValue, Func<HoconValue, T> read)
     {

@@ -5,62 +5,81 @@ namespace Milena.Client.Akka;
 
 /// <summary>Sources of records. They have the names and the shapes of those of Akka.Streams.Kafka.</summary>
 /// <remarks>
-/// Each materialization is one consumer, one member of its group. A source fails with a <see cref="ClientException"/> when the cluster refuses it, or
-/// does not respond in time; wrap it in a <see cref="RestartSource"/> to try again. A record that cannot be read is an
-/// <see cref="UnreadableRecordException"/>, which goes to the stream's supervision strategy: resuming skips the record.
+/// Each materialization is one consumer, one member of its group. A source fails with a <see cref="ClientException"/>
+/// when the cluster refuses it, or does not respond in time; wrap it in a <see cref="RestartSource"/> to try again. A
+/// record that cannot be read is an <see cref="UnreadableRecordException"/>, which goes to the stream's supervision
+/// strategy: resuming skips the record.
 /// </remarks>
 public static class MilenaConsumer
 {
     /// <summary>
-    /// Emits records without committing. Either the application stores the offsets (<see cref="Subscription.OffsetsOnAssign"/>), or reading starts
-    /// over at each start and whenever a partition is assigned again.
+    /// Emits records without committing. Either the application stores the offsets
+    /// (<see cref="Subscription.OffsetsOnAssign"/>), or reading starts over at each start and whenever a partition is
+    /// assigned again.
     /// </summary>
     public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> PlainSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
         Source.FromGraph(
-            new RecordSource<TKey, TValue, ConsumedRecord<TKey, TValue>>(settings, subscription, isCommittable: false, static (_, record) => record));
+            new RecordSource<TKey, TValue, ConsumedRecord<TKey, TValue>>(
+                settings, subscription, isCommittable: false, static (_, record) => record));
 
     /// <summary>Emits records with offsets to commit after processing, for at-least-once delivery.</summary>
     public static Source<CommittableMessage<TKey, TValue>, IConsumerControl> CommittableSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
         CommitWithMetadataSource(settings, subscription, static _ => "");
 
-    /// <summary>Like <see cref="CommittableSource"/>, and commits metadata that is derived from the record with each offset.</summary>
+    /// <summary>
+    /// Like <see cref="CommittableSource"/>, and commits metadata that is derived from the record with each offset.
+    /// </summary>
     public static Source<CommittableMessage<TKey, TValue>, IConsumerControl> CommitWithMetadataSource<TKey, TValue>(
-        ConsumerSettings<TKey, TValue> settings, Subscription subscription, Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
+        ConsumerSettings<TKey, TValue> settings,
+        Subscription subscription,
+        Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
         Source.FromGraph(
-            new RecordSource<TKey, TValue, CommittableMessage<TKey, TValue>>(settings, subscription, isCommittable: true, CreateCommittableConverter(metadata)));
+            new RecordSource<TKey, TValue, CommittableMessage<TKey, TValue>>(
+                settings, subscription, isCommittable: true, CreateCommittableConverter(metadata)));
 
     /// <summary>
-    /// Like <see cref="CommittableSource"/>, with the offset as the context of each record, so that operators see the records alone. End the stream
-    /// with <see cref="Committer.SinkWithOffsetContext"/>.
+    /// Like <see cref="CommittableSource"/>, with the offset as the context of each record, so that operators see the
+    /// records alone. End the stream with <see cref="Committer.SinkWithOffsetContext"/>.
     /// </summary>
     /// <param name="settings">They need a group.</param>
     /// <param name="subscription">What to read.</param>
     /// <param name="metadata">Returns a note that the group keeps with the record's offset; null for none.</param>
     public static SourceWithContext<ConsumedRecord<TKey, TValue>, ICommittable, IConsumerControl> SourceWithOffsetContext<TKey, TValue>(
-        ConsumerSettings<TKey, TValue> settings, Subscription subscription, Func<ConsumedRecord<TKey, TValue>, string>? metadata = null) =>
+        ConsumerSettings<TKey, TValue> settings,
+        Subscription subscription,
+        Func<ConsumedRecord<TKey, TValue>, string>? metadata = null) =>
         SourceWithContext.FromTuples(CommitWithMetadataSource(settings, subscription, metadata ?? (static _ => ""))
             .Select(static message => (message.Record, message.CommittableOffset)));
 
-    /// <summary>Emits committed records for <see cref="MilenaProducer.TransactionalSink"/>, which processes each exactly once.</summary>
+    /// <summary>
+    /// Emits committed records for <see cref="MilenaProducer.TransactionalSink"/>, which processes each exactly once.
+    /// </summary>
     /// <exception cref="ArgumentException">
-    /// The settings have no group, or the partitions are assigned by hand. Only a group can keep an earlier reader from committing too.
+    /// The settings have no group, or the partitions are assigned by hand. Only a group can keep an earlier reader from
+    /// committing too.
     /// </exception>
     public static Source<TransactionalMessage<TKey, TValue>, IConsumerControl> TransactionalSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription)
     {
         if (settings.Group is null || subscription.Partitions is not null)
         {
-            throw new ArgumentException("A transactional source needs a group, and topics or a pattern whose partitions the group assigns.");
+            throw new ArgumentException(
+                "A transactional source needs a group, and topics or a pattern whose partitions the group assigns.");
         }
 
         return Source.FromGraph(new RecordSource<TKey, TValue, TransactionalMessage<TKey, TValue>>(
-            settings with { Options = settings.Options with { ReadCommitted = true } }, subscription, isCommittable: true,
+            settings with { Options = settings.Options with { ReadCommitted = true } },
+            subscription,
+            isCommittable: true,
             static (lease, record) => new(record, new PartitionOffset(lease, record.Offset, record.LeaderEpoch))));
     }
 
-    /// <summary>Each record is committed before the stream has it: it is processed once, or not at all. A commit for each record is slow.</summary>
+    /// <summary>
+    /// Each record is committed before the stream has it: it is processed once, or not at all. A commit for each record
+    /// is slow.
+    /// </summary>
     public static Source<ConsumedRecord<TKey, TValue>, IConsumerControl> AtMostOnceSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
         CommittableSource(settings, subscription)
@@ -71,9 +90,13 @@ public static class MilenaConsumer
             }));
 
     /// <summary>
-    /// A source for each partition that the group gives to this consumer; it completes when the group takes the partition away. Nothing is committed.
+    /// A source for each partition that the group gives to this consumer; it completes when the group takes the
+    /// partition away. Nothing is committed.
     /// </summary>
-    /// <remarks>Each partition's source materializes the control of the whole consumer, because <c>MergeMany</c> needs sources of one type.</remarks>
+    /// <remarks>
+    /// Each partition's source materializes the control of the whole consumer, because <c>MergeMany</c> needs sources
+    /// of one type.
+    /// </remarks>
     public static Source<(TopicPartition Partition, Source<ConsumedRecord<TKey, TValue>, IConsumerControl> Records), IConsumerControl>
         PlainPartitionedSource<TKey, TValue>(
             ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
@@ -100,5 +123,6 @@ public static class MilenaConsumer
 
     private static Func<PartitionLease, ConsumedRecord<TKey, TValue>, CommittableMessage<TKey, TValue>> CreateCommittableConverter<TKey, TValue>(
         Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
-        (lease, record) => new(record, new CommittableOffset(lease, record.Offset, record.LeaderEpoch, metadata(record)));
+        (lease, record) =>
+            new(record, new CommittableOffset(lease, record.Offset, record.LeaderEpoch, metadata(record)));
 }

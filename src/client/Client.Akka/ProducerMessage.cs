@@ -15,18 +15,23 @@ public sealed record ProducerRecord<TKey, TValue>(string Topic, TKey? Key, TValu
     public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; init; }
 }
 
-/// <summary>The records to send for one stream element, and a value that is passed downstream after they are acknowledged.</summary>
+/// <summary>
+/// The records to send for one stream element, and a value that is passed downstream after they are acknowledged.
+/// </summary>
 /// <param name="PassThrough">Such as the <see cref="CommittableOffset"/> of the record that they were made of.</param>
-public sealed record ProducerMessage<TKey, TValue, TPassThrough>(IReadOnlyList<ProducerRecord<TKey, TValue>> Records, TPassThrough PassThrough);
+public sealed record ProducerMessage<TKey, TValue, TPassThrough>(
+    IReadOnlyList<ProducerRecord<TKey, TValue>> Records, TPassThrough PassThrough);
 
 /// <summary>Makes the elements that the flows and sinks of <see cref="MilenaProducer"/> take.</summary>
 public static class ProducerMessage
 {
     /// <summary>Sends one record, in a stream with a context.</summary>
-    public static ProducerMessage<TKey, TValue, NotUsed> Single<TKey, TValue>(ProducerRecord<TKey, TValue> record) => new([record], NotUsed.Instance);
+    public static ProducerMessage<TKey, TValue, NotUsed> Single<TKey, TValue>(ProducerRecord<TKey, TValue> record) =>
+        new([record], NotUsed.Instance);
 
     /// <summary>Sends several records or none, in a stream with a context.</summary>
-    public static ProducerMessage<TKey, TValue, NotUsed> Multi<TKey, TValue>(IReadOnlyList<ProducerRecord<TKey, TValue>> records) =>
+    public static ProducerMessage<TKey, TValue, NotUsed> Multi<TKey, TValue>(
+        IReadOnlyList<ProducerRecord<TKey, TValue>> records) =>
         new(records, NotUsed.Instance);
 
     /// <summary>Sends one record.</summary>
@@ -38,7 +43,8 @@ public static class ProducerMessage
         IReadOnlyList<ProducerRecord<TKey, TValue>> records, TPassThrough passThrough) => new(records, passThrough);
 
     /// <summary>Sends nothing: the element was filtered out, and is committed all the same.</summary>
-    public static ProducerMessage<TKey, TValue, TPassThrough> PassThrough<TKey, TValue, TPassThrough>(TPassThrough passThrough) =>
+    public static ProducerMessage<TKey, TValue, TPassThrough> PassThrough<TKey, TValue, TPassThrough>(
+        TPassThrough passThrough) =>
         new([], passThrough);
 }
 

@@ -11,18 +11,23 @@ public sealed record Subscription
     }
 
     /// <summary>
-    /// Called with newly assigned partitions, and returns their start offsets. Omitted partitions start at the group's committed offset.
+    /// Called with newly assigned partitions, and returns their start offsets. Omitted partitions start at the group's
+    /// committed offset.
     /// </summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task<IReadOnlyDictionary<TopicPartition, long>>>? OffsetsOnAssign { get; init; }
 
-    /// <summary>Called with the partitions that the group takes away, after the stream has been given their last record.</summary>
+    /// <summary>
+    /// Called with the partitions that the group takes away, after the stream has been given their last record.
+    /// </summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task>? OnRevoke { get; init; }
 
     internal IReadOnlyCollection<string> Names { get; init; } = [];
 
     internal Regex? Pattern { get; init; }
 
-    /// <summary>Manually assigned partitions with their start offsets. A null offset means the group's committed offset.</summary>
+    /// <summary>
+    /// Manually assigned partitions with their start offsets. A null offset means the group's committed offset.
+    /// </summary>
     internal IReadOnlyDictionary<TopicPartition, long?>? Partitions { get; init; }
 }
 
@@ -35,7 +40,9 @@ public static class Subscriptions
     /// <summary>All topics whose names match, including topics created later.</summary>
     public static Subscription TopicPattern(Regex pattern) => new() { Pattern = pattern };
 
-    /// <summary>These partitions, regardless of other members of the group. They start at the group's committed offsets.</summary>
+    /// <summary>
+    /// These partitions, regardless of other members of the group. They start at the group's committed offsets.
+    /// </summary>
     public static Subscription Assignment(params TopicPartition[] partitions) =>
         new() { Partitions = partitions.ToDictionary(partition => partition, _ => (long?)null) };
 

@@ -5,9 +5,13 @@ namespace Milena.Client.Akka;
 /// <summary>A record of a transactional source.</summary>
 /// <param name="Record">The record that was read.</param>
 /// <param name="PartitionOffset">The pass-through for the one message that the stream makes of the record.</param>
-public sealed record TransactionalMessage<TKey, TValue>(ConsumedRecord<TKey, TValue> Record, PartitionOffset PartitionOffset);
+public sealed record TransactionalMessage<TKey, TValue>(
+    ConsumedRecord<TKey, TValue> Record, PartitionOffset PartitionOffset);
 
-/// <summary>The place of a record that only a transactional sink or flow can commit, together with the records that were made of it.</summary>
+/// <summary>
+/// The place of a record that only a transactional sink or flow can commit, together with the records that were made of
+/// it.
+/// </summary>
 public sealed class PartitionOffset
 {
     internal PartitionOffset(PartitionLease lease, long offset, int leaderEpoch)
@@ -25,7 +29,10 @@ public sealed class PartitionOffset
 
     internal PartitionLease Lease { get; }
 
-    /// <summary>The offset after the record that the source emitted before this one; 0 for none. Offsets in between have no record.</summary>
+    /// <summary>
+    /// The offset after the record that the source emitted before this one; 0 for none. Offsets in between have no
+    /// record.
+    /// </summary>
     internal long PreviousEndOffset { get; }
 
     internal CommittedOffset Next { get; }

@@ -7,8 +7,12 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>Wakes the relay when a context commits records. A commit that it misses, such as a TransactionScope's, waits for a poll.</summary>
-internal abstract class CommitSignal(IServiceProvider services, object? clientKey) : SaveChangesInterceptor, IDbTransactionInterceptor
+/// <summary>
+/// Wakes the relay when a context commits records. A commit that it misses, such as a TransactionScope's, waits for a
+/// poll.
+/// </summary>
+internal abstract class CommitSignal(IServiceProvider services, object? clientKey)
+    : SaveChangesInterceptor, IDbTransactionInterceptor
 {
     private static readonly ConditionalWeakTable<DbContext, object?> ContextsWithRecords = [];
 
@@ -17,11 +21,16 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
 
     /// <summary>The relay's client. Contexts find it here because their options hold the signal.</summary>
     public MilenaClient Client =>
-        clientKey is null ? services.GetRequiredService<MilenaClient>() : services.GetRequiredKeyedService<MilenaClient>(clientKey);
+        clientKey is null
+            ? services.GetRequiredService<MilenaClient>()
+            : services.GetRequiredKeyedService<MilenaClient>(clientKey);
 
     public static void ExpectCommit(DbContext context) => ContextsWithRecords.AddOrUpdate(context, null);
 
-    /// <summary>Completes after a commit since the last call, after <paramref name="longest"/>, or when the host stops. Never fails.</summary>
+    /// <summary>
+    /// Completes after a commit since the last call, after <paramref name="longest"/>, or when the host stops. Never
+    /// fails.
+    /// </summary>
     public async Task WaitAsync(TimeSpan longest, TimeProvider time, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(longest, time);
@@ -40,12 +49,15 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
         return result;
     }
 
-    public override ValueTask<int> SavedChangesAsync(SaveChangesCompletedEventData eventData, int result, CancellationToken cancellationToken) =>
+    public override ValueTask<int> SavedChangesAsync(
+        SaveChangesCompletedEventData eventData, int result, CancellationToken cancellationToken) =>
         new(SavedChanges(eventData, result));
 
-    public void TransactionCommitted(DbTransaction transaction, TransactionEndEventData eventData) => SignalCommit(eventData.Context);
+    public void TransactionCommitted(DbTransaction transaction, TransactionEndEventData eventData) =>
+        SignalCommit(eventData.Context);
 
-    public Task TransactionCommittedAsync(DbTransaction transaction, TransactionEndEventData eventData, CancellationToken cancellationToken)
+    public Task TransactionCommittedAsync(
+        DbTransaction transaction, TransactionEndEventData eventData, CancellationToken cancellationToken)
     {
         SignalCommit(eventData.Context);
         return Task.CompletedTask;
@@ -61,4 +73,5 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
 }
 
 /// <summary>The signal of one type of context.</summary>
-internal sealed class CommitSignal<TContext>(IServiceProvider services, object? clientKey) : CommitSignal(services, clientKey);
+internal sealed class CommitSignal<TContext>(IServiceProvider services, object? clientKey)
+    : CommitSignal(services, clientKey);

@@ -19,16 +19,24 @@ internal static class Contexts
             return context.Set<T>();
         }
 
-        var setupMethod = typeof(T) == typeof(InboxRecord) ? nameof(Inbox.AddMilenaInbox) : nameof(Outbox.AddMilenaOutbox);
+        var setupMethod = typeof(T) == typeof(InboxRecord)
+            ? nameof(Inbox.AddMilenaInbox)
+            : nameof(Outbox.AddMilenaOutbox);
         throw new InvalidOperationException(
             $"The model of {context.GetType().Name} has no {typeof(T).Name}. Call modelBuilder."
                 + $"{setupMethod}() in OnModelCreating.");
     }
 
-    /// <summary>UTC milliseconds since 1970. Times are stored as numbers because SQLite cannot compare a <see cref="DateTimeOffset"/>.</summary>
-    public static long NowMs(this DbContext context) => GetTimeProvider(FindCoreOptions(context)?.ApplicationServiceProvider).GetUtcNow().ToUnixTimeMilliseconds();
+    /// <summary>
+    /// UTC milliseconds since 1970. Times are stored as numbers because SQLite cannot compare a
+    /// <see cref="DateTimeOffset"/>.
+    /// </summary>
+    public static long NowMs(this DbContext context) =>
+        GetTimeProvider(FindCoreOptions(context)?.ApplicationServiceProvider).GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>The default serdes of the relay's client, or without a relay those of the application's client.</summary>
+    /// <summary>
+    /// The default serdes of the relay's client, or without a relay those of the application's client.
+    /// </summary>
     public static ISerdeSource? DefaultSerdes(this DbContext context)
     {
         var options = FindCoreOptions(context);
@@ -45,7 +53,8 @@ internal static class Contexts
         return await work(scope.ServiceProvider.GetRequiredService<TContext>()).ConfigureAwait(false);
     }
 
-    public static TimeProvider GetTimeProvider(IServiceProvider? services) => services?.GetService<TimeProvider>() ?? TimeProvider.System;
+    public static TimeProvider GetTimeProvider(IServiceProvider? services) =>
+        services?.GetService<TimeProvider>() ?? TimeProvider.System;
 
     public static string Truncate(this string text, int maxCharacters)
     {

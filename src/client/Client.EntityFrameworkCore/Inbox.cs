@@ -5,7 +5,9 @@ using Milena.Client.Hosting;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>Makes a handler change a database once for each record, however often and in whatever order the records come.</summary>
+/// <summary>
+/// Makes a handler change a database once for each record, however often and in whatever order the records come.
+/// </summary>
 public static class Inbox
 {
     internal const int MaxGroupCharacters = 255;
@@ -23,64 +25,103 @@ public static class Inbox
         return model;
     }
 
-    /// <summary>Deletes the old rows of an inbox every 10 minutes, and no more: for code that calls <see cref="HandleOnceAsync"/>.</summary>
-    /// <typeparam name="TContext">A context among the services. It must reach the same database in every scope.</typeparam>
+    /// <summary>
+    /// Deletes the old rows of an inbox every 10 minutes, and no more: for code that calls
+    /// <see cref="HandleOnceAsync"/>.
+    /// </summary>
+    /// <typeparam name="TContext">
+    /// A context among the services. It must reach the same database in every scope.
+    /// </typeparam>
     /// <param name="services">The application's services.</param>
     /// <param name="configure">Changes the options, which all inboxes of the application share.</param>
-    /// <remarks>A wrong option fails the host's start with an <see cref="OptionsValidationException"/>. Errors of the database are logged.</remarks>
-    public static IServiceCollection AddMilenaInbox<TContext>(this IServiceCollection services, Action<InboxOptions>? configure = null)
+    /// <remarks>
+    /// A wrong option fails the host's start with an <see cref="OptionsValidationException"/>. Errors of the database
+    /// are logged.
+    /// </remarks>
+    public static IServiceCollection AddMilenaInbox<TContext>(
+        this IServiceCollection services, Action<InboxOptions>? configure = null)
         where TContext : DbContext
     {
         services.AddOptions<InboxOptions>().Configure(options => configure?.Invoke(options))
-            .Validate(options => options.Retention > TimeSpan.Zero, "The inbox's Retention must be more than zero.").ValidateOnStart();
+            .Validate(options => options.Retention > TimeSpan.Zero, "The inbox's Retention must be more than zero.")
+            .ValidateOnStart();
         return services.AddHostedService<InboxCleaner<TContext>>();
     }
 
     /// <summary>
-    /// Runs the handlers of a group's hosted consumers as <see cref="HandleOnceAsync"/> does, with the context of their scope, and deletes old rows.
+    /// Runs the handlers of a group's hosted consumers as <see cref="HandleOnceAsync"/> does, with the context of their
+    /// scope, and deletes old rows.
     /// </summary>
-    /// <typeparam name="TContext">A scoped context among the services, through which the handlers make their changes.</typeparam>
+    /// <typeparam name="TContext">
+    /// A scoped context among the services, through which the handlers make their changes.
+    /// </typeparam>
     /// <param name="services">The application's services.</param>
     /// <param name="group">As in <c>AddMilenaConsumer</c>. Call this method once for each group.</param>
     /// <param name="configure">Changes the options, which all inboxes of the application share.</param>
     /// <remarks>
-    /// The inbox is a middleware. Add it after those that catch a handler's exceptions, or it would commit what a failed handler has changed. A wrong
-    /// option, or a group without a hosted consumer, fails the host's start with an <see cref="OptionsValidationException"/>.
+    /// The inbox is a middleware. Add it after those that catch a handler's exceptions, or it would commit what a
+    /// failed handler has changed. A wrong option, or a group without a hosted consumer, fails the host's start with an
+    /// <see cref="OptionsValidationException"/>.
     /// </remarks>
-    public static IServiceCollection AddMilenaInbox<TContext>(this IServiceCollection services, string group, Action<InboxOptions>? configure = null)
+    public static IServiceCollection AddMilenaInbox<TContext>(
+        this IServiceCollection services, string group, Action<InboxOptions>? configure = null)
         where TContext : DbContext =>
-        services.AddMilenaInbox<TContext>(configure).AddScoped<IConsumerMiddleware>(scope => new Middleware<TContext>(scope, group))
+        services.AddMilenaInbox<TContext>(configure)
+            .AddScoped<IConsumerMiddleware>(scope => new Middleware<TContext>(scope, group))
             .AddSingleton<IValidateOptions<InboxOptions>>(provider => new GroupCheck(provider, group));
 
     /// <summary>
-    /// Runs a handler unless the group has handled the record. The handler's changes and a row for the record are saved and committed in one
-    /// transaction.
+    /// Runs a handler unless the group has handled the record. The handler's changes and a row for the record are saved
+    /// and committed in one transaction.
     /// </summary>
-    /// <param name="context">Its model needs <see cref="AddMilenaInbox(ModelBuilder, string?)"/>. After a failure it tracks no entities.</param>
-    /// <param name="record">Is known by its header <c>outbox.id</c>, or else by its topic, partition, offset and timestamp.</param>
+    /// <param name="context">
+    /// Its model needs <see cref="AddMilenaInbox(ModelBuilder, string?)"/>. After a failure it tracks no entities.
+    /// </param>
+    /// <param name="record">
+    /// Is known by its header <c>outbox.id</c>, or else by its topic, partition, offset and timestamp.
+    /// </param>
     /// <param name="group">Each group handles a record once.</param>
-    /// <param name="handle">Changes the database through <paramref name="context"/>. It may save, and must not begin a transaction.</param>
+    /// <param name="handle">
+    /// Changes the database through <paramref name="context"/>. It may save, and must not begin a transaction.
+    /// </param>
     /// <param name="cancellation">Cancels the calls to the database.</param>
     /// <returns>False if the record was handled before, or by another consumer meanwhile.</returns>
-    /// <exception cref="InvalidOperationException">The model has no inbox, or the context has a transaction or unsaved changes.</exception>
-    /// <exception cref="Exception">The handler or the database has failed. Call again for the same record, with a new context.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The model has no inbox, or the context has a transaction or unsaved changes.
+    /// </exception>
+    /// <exception cref="Exception">
+    /// The handler or the database has failed. Call again for the same record, with a new context.
+    /// </exception>
     public static Task<bool> HandleOnceAsync<TKey, TValue>(
-        this DbContext context, ConsumedRecord<TKey, TValue> record, string group, Func<Task> handle, CancellationToken cancellation = default) =>
+        this DbContext context,
+        ConsumedRecord<TKey, TValue> record,
+        string group,
+        Func<Task> handle,
+        CancellationToken cancellation = default) =>
         InboxTransaction.RunAsync(context, [record], group, handle, cancellation);
 
-    /// <summary>Finds a misspelt group. Its handlers would run without the inbox, and their changes would never be saved.</summary>
+    /// <summary>
+    /// Finds a misspelt group. Its handlers would run without the inbox, and their changes would never be saved.
+    /// </summary>
     private sealed class GroupCheck(IServiceProvider services, string group) : IValidateOptions<InboxOptions>
     {
         public ValidateOptionsResult Validate(string? name, InboxOptions options)
         {
-            var groups = services.GetServices<IHostedConsumer>().Select(consumer => consumer.Group).Distinct().Order(StringComparer.Ordinal).ToList();
+            var groups = services.GetServices<IHostedConsumer>()
+                .Select(consumer => consumer.Group)
+                .Distinct()
+                .Order(StringComparer.Ordinal)
+                .ToList();
             if (groups.Contains(group))
             {
                 return ValidateOptionsResult.Success;
             }
 
-            var advice = groups.Count == 0 ? "Add one with AddMilenaConsumer." : $"The hosted consumers' groups are '{string.Join("', '", groups)}'.";
-            return ValidateOptionsResult.Fail($"AddMilenaInbox names the group '{group}', which has no hosted consumer. " + advice);
+            var advice = groups.Count == 0
+                ? "Add one with AddMilenaConsumer."
+                : $"The hosted consumers' groups are '{string.Join("', '", groups)}'.";
+            return ValidateOptionsResult.Fail(
+                $"AddMilenaInbox names the group '{group}', which has no hosted consumer. " + advice);
         }
     }
 
@@ -94,7 +135,8 @@ public static class Inbox
                 return next();
             }
 
-            return InboxTransaction.RunAsync(scope.GetRequiredService<TContext>(), context.Records, group, next, stopping);
+            return InboxTransaction.RunAsync(
+                scope.GetRequiredService<TContext>(), context.Records, group, next, stopping);
         }
     }
 }

@@ -7,8 +7,12 @@ using Milena.Platform;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>Deletes the rows of an inbox that are older than its retention, a few at a time so that handlers do not wait for locks.</summary>
-internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, IOptions<InboxOptions> options) : BackgroundService
+/// <summary>
+/// Deletes the rows of an inbox that are older than its retention, a few at a time so that handlers do not wait for
+/// locks.
+/// </summary>
+internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, IOptions<InboxOptions> options)
+    : BackgroundService
     where TContext : DbContext
 {
     private const int MaxRowsPerDelete = 500;
@@ -26,7 +30,8 @@ internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, 
     {
         while (true)
         {
-            var deletedRows = await services.InScopeAsync((TContext database) => DeleteExpiredRowsAsync(database, stopping)).ConfigureAwait(false);
+            var deletedRows = await services.InScopeAsync(
+                (TContext database) => DeleteExpiredRowsAsync(database, stopping)).ConfigureAwait(false);
             if (deletedRows < MaxRowsPerDelete)
             {
                 await Task.Delay(Interval, Contexts.GetTimeProvider(services), stopping).ConfigureAwait(false);
@@ -38,7 +43,11 @@ internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, 
     {
         var beforeMs = database.NowMs() - (long)options.Value.Retention.TotalMilliseconds;
         var expiredRows = database.Table<InboxRecord>().Where(row => row.HandledAtMs < beforeMs);
-        var ids = await expiredRows.OrderBy(row => row.HandledAtMs).Select(row => row.Id).Take(MaxRowsPerDelete).ToListAsync(stopping).ConfigureAwait(false);
+        var ids = await expiredRows.OrderBy(row => row.HandledAtMs)
+            .Select(row => row.Id)
+            .Take(MaxRowsPerDelete)
+            .ToListAsync(stopping)
+            .ConfigureAwait(false);
         if (ids.Count == 0)
         {
             return 0;
@@ -47,6 +56,8 @@ internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, 
         return await expiredRows.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(stopping).ConfigureAwait(false);
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Old rows of the inbox of {Context} are not deleted. The next attempt begins in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Old rows of the inbox of {Context} are not deleted. The next attempt begins in {Pause}")]
     private static partial void NotCleaned(ILogger logger, string context, TimeSpan pause, Exception error);
 }

@@ -9,9 +9,15 @@ namespace Milena.Client.EntityFrameworkCore;
 internal static class InboxTransaction
 {
     /// <returns>False if the group has handled all the records.</returns>
-    /// <exception cref="InvalidOperationException">It has handled only some of them. A hosted consumer then tries each record alone.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// It has handled only some of them. A hosted consumer then tries each record alone.
+    /// </exception>
     public static async Task<bool> RunAsync<TKey, TValue>(
-        DbContext context, IReadOnlyList<ConsumedRecord<TKey, TValue>> records, string group, Func<Task> handle, CancellationToken cancellation)
+        DbContext context,
+        IReadOnlyList<ConsumedRecord<TKey, TValue>> records,
+        string group,
+        Func<Task> handle,
+        CancellationToken cancellation)
     {
         if (context.Database.CurrentTransaction is not null || context.ChangeTracker.HasChanges())
         {
@@ -22,8 +28,8 @@ internal static class InboxTransaction
         var nowMs = context.NowMs();
         var rows = records.Select(record => CreateInboxRow(record, group, nowMs)).ToList();
 
-        // A strategy that retries allows transactions only inside itself. It must not see the failure: it would run the handler again with the
-        // entities and scoped services of the failed attempt.
+        // A strategy that retries allows transactions only inside itself. It must not see the failure: it would run the
+        // handler again with the entities and scoped services of the failed attempt.
         ExceptionDispatchInfo? failure = null;
         var isHandled = await context.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
         {
@@ -42,11 +48,13 @@ internal static class InboxTransaction
         return isHandled;
     }
 
-    private static InboxRecord CreateInboxRow<TKey, TValue>(ConsumedRecord<TKey, TValue> record, string group, long nowMs)
+    private static InboxRecord CreateInboxRow<TKey, TValue>(
+        ConsumedRecord<TKey, TValue> record, string group, long nowMs)
     {
         // The timestamp tells a record from the one that had its offset in a deleted topic of the same name.
         var identity = OutboxHeaders.FindRecordId(record.Topic, record.Headers)
-            ?? FormattableString.Invariant($"{record.Topic} {record.Partition} {record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()}");
+            ?? FormattableString.Invariant(
+                $"{record.Topic} {record.Partition} {record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()}");
         return new InboxRecord
         {
             Id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{group}\0{identity}")).AsSpan(0, 16)),
@@ -58,7 +66,8 @@ internal static class InboxTransaction
         };
     }
 
-    private static async Task<bool> HandleInTransactionAsync(DbContext context, List<InboxRecord> rows, Func<Task> handle, CancellationToken cancellation)
+    private static async Task<bool> HandleInTransactionAsync(
+        DbContext context, List<InboxRecord> rows, Func<Task> handle, CancellationToken cancellation)
     {
         var table = context.Table<InboxRecord>();
         var ids = rows.Select(row => row.Id).Distinct().ToList();
@@ -70,14 +79,16 @@ internal static class InboxTransaction
 
         if (storedCount > 0 || ids.Count < rows.Count)
         {
-            throw new InvalidOperationException("The batch has new records and repeated ones. The inbox takes them one by one.");
+            throw new InvalidOperationException(
+                "The batch has new records and repeated ones. The inbox takes them one by one.");
         }
 
         await using var transaction = await context.Database.BeginTransactionAsync(cancellation).ConfigureAwait(false);
         table.AddRange(rows);
         try
         {
-            // Insert the rows first: their primary key makes a second consumer with the same record wait here, before its handler runs.
+            // Insert the rows first: their primary key makes a second consumer with the same record wait here, before
+            // its handler runs.
             await context.SaveChangesAsync(cancellation).ConfigureAwait(false);
         }
         catch (DbUpdateException)
@@ -96,7 +107,8 @@ internal static class InboxTransaction
         }
 
         await handle().ConfigureAwait(false);
-        // An error that the handler has caught may have ended the transaction. PostgreSQL would then respond to the commit with a silent rollback.
+        // An error that the handler has caught may have ended the transaction. PostgreSQL would then respond to the
+        // commit with a silent rollback.
         if (await CountStoredRowsAsync().ConfigureAwait(false) < ids.Count)
         {
             throw new InvalidOperationException("The inbox's transaction was rolled back while the handler worked.");

@@ -2,19 +2,26 @@ using Milena.Model;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>Sends the rows of a lane in order, with one batch in flight, so that no row overtakes one that the broker rejects.</summary>
+/// <summary>
+/// Sends the rows of a lane in order, with one batch in flight, so that no row overtakes one that the broker rejects.
+/// </summary>
 internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
 {
-    /// <summary>A rejection fails all runs of a batch. Single rows have another producer, so that an error there is the row's own.</summary>
+    /// <summary>
+    /// A rejection fails all runs of a batch. Single rows have another producer, so that an error there is the row's
+    /// own.
+    /// </summary>
     private readonly Producer _runProducer = client.CreateProducer(client.Options.Producer);
 
     /// <summary>Whether an error is caused by the content of a record, and not by its topic or the cluster.</summary>
     public static bool IsRejection(ErrorCode code) =>
-        code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp;
+        code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord
+            or ErrorCode.InvalidTimestamp;
 
     /// <param name="mayBegin">Whether another batch may be sent.</param>
     /// <returns>How many rows were acknowledged, and the error of the next row if that has failed.</returns>
-    public async Task<(int Sent, Exception? Error)> SendAsync(List<OutboxRecord> lane, Func<bool> mayBegin, CancellationToken givingUp)
+    public async Task<(int Sent, Exception? Error)> SendAsync(
+        List<OutboxRecord> lane, Func<bool> mayBegin, CancellationToken givingUp)
     {
         var sent = 0;
         var maxRows = lane.Count;
@@ -55,7 +62,8 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         }
 
         // A lane is a hash, so it may hold several keys.
-        bool HasSameKey(OutboxRecord row) => row.Topic == first.Topic && row.Key is not null && row.Key.AsSpan().SequenceEqual(first.Key);
+        bool HasSameKey(OutboxRecord row) =>
+            row.Topic == first.Topic && row.Key is not null && row.Key.AsSpan().SequenceEqual(first.Key);
         return [.. lane.Skip(start).Take(maxRows).TakeWhile(HasSameKey)];
     }
 
@@ -64,7 +72,8 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         var first = run[0];
         if (run.Count > 1)
         {
-            var records = run.Select(row => new RunRecord(row.Value, OutboxHeaders.Unpack(row.Headers), row.TimestampMs));
+            var records = run.Select(
+                row => new RunRecord(row.Value, OutboxHeaders.Unpack(row.Headers), row.TimestampMs));
             return await _runProducer.SendRunAsync(first.Topic, first.Key!, records, givingUp).ConfigureAwait(false);
         }
 

@@ -7,12 +7,18 @@ using Microsoft.Extensions.Options;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>Records that are sent if, and only if, a database's transaction commits: each at least once, and those of a key in order.</summary>
+/// <summary>
+/// Records that are sent if, and only if, a database's transaction commits: each at least once, and those of a key in
+/// order.
+/// </summary>
 public static class Outbox
 {
     internal const int MaxErrorCharacters = 1000;
 
-    /// <summary>Adds the tables <c>MilenaOutbox</c> and <c>MilenaOutboxLease</c> to a model. The application's migrations create them.</summary>
+    /// <summary>
+    /// Adds the tables <c>MilenaOutbox</c> and <c>MilenaOutboxLease</c> to a model. The application's migrations create
+    /// them.
+    /// </summary>
     /// <param name="model">The argument of <c>OnModelCreating</c>.</param>
     /// <param name="schema">The schema of the tables; null for the model's default.</param>
     public static ModelBuilder AddMilenaOutbox(this ModelBuilder model, string? schema = null)
@@ -34,15 +40,19 @@ public static class Outbox
         return model;
     }
 
-    /// <summary>Adds the relay: a hosted service that sends the committed records of a context's outbox, and then deletes them.</summary>
-    /// <typeparam name="TContext">A context among the services. It must reach the same database in every scope.</typeparam>
+    /// <summary>
+    /// Adds the relay: a hosted service that sends the committed records of a context's outbox, and then deletes them.
+    /// </summary>
+    /// <typeparam name="TContext">
+    /// A context among the services. It must reach the same database in every scope.
+    /// </typeparam>
     /// <param name="services">They need a client: see <c>AddMilenaClient</c>.</param>
     /// <param name="configure">Changes the options, which all outboxes of the application share.</param>
     /// <param name="clientKey">The client's key; null for the client without one.</param>
     /// <remarks>
     /// The host's start fails with an <see cref="OptionsValidationException"/> for a wrong option, and with an
-    /// <see cref="InvalidOperationException"/> if the client or the tables' model is missing. Errors of the database and the cluster are logged, and
-    /// the relay tries again.
+    /// <see cref="InvalidOperationException"/> if the client or the tables' model is missing. Errors of the database
+    /// and the cluster are logged, and the relay tries again.
     /// </remarks>
     public static IServiceCollection AddMilenaOutbox<TContext>(
         this IServiceCollection services, Action<OutboxOptions>? configure = null, object? clientKey = null)
@@ -52,16 +62,21 @@ public static class Outbox
             .Validate(
                 options => options.PollInterval.TotalMilliseconds >= 1 && options.PollInterval.TotalDays <= 1,
                 "The outbox's PollInterval must be from 1 ms to 1 day.")
-            .Validate(options => options.Lease.TotalSeconds >= 1 && options.Lease.TotalDays <= 1, "The outbox's Lease must be from 1 s to 1 day.")
+            .Validate(
+                options => options.Lease.TotalSeconds >= 1 && options.Lease.TotalDays <= 1,
+                "The outbox's Lease must be from 1 s to 1 day.")
             .ValidateOnStart();
         return services.AddSingleton(provider => new CommitSignal<TContext>(provider, clientKey))
             .ConfigureDbContext<TContext>(
-                static (provider, options) => options.AddInterceptors(provider.GetRequiredService<CommitSignal<TContext>>()),
+                static (provider, options) =>
+                    options.AddInterceptors(provider.GetRequiredService<CommitSignal<TContext>>()),
                 ServiceLifetime.Singleton)
             .AddHostedService<OutboxRelay<TContext>>();
     }
 
-    /// <summary>Adds a health check that reports a record that has waited too long in the outbox, with the reason.</summary>
+    /// <summary>
+    /// Adds a health check that reports a record that has waited too long in the outbox, with the reason.
+    /// </summary>
     /// <typeparam name="TContext">A context among the services.</typeparam>
     /// <param name="builder">From <c>services.AddHealthChecks()</c>.</param>
     /// <param name="name">The name of the check.</param>
@@ -72,30 +87,46 @@ public static class Outbox
         this IHealthChecksBuilder builder, string name = "milena-outbox", TimeSpan? maxWait = null,
         HealthStatus failureStatus = HealthStatus.Degraded, IEnumerable<string>? tags = null)
         where TContext : DbContext => builder.Add(new HealthCheckRegistration(
-            name, scope => new OutboxHealth(scope.GetRequiredService<TContext>(), maxWait ?? TimeSpan.FromMinutes(1)), failureStatus, tags));
+            name,
+            scope => new OutboxHealth(scope.GetRequiredService<TContext>(), maxWait ?? TimeSpan.FromMinutes(1)),
+            failureStatus,
+            tags));
 
     /// <summary>
-    /// Serializes a record and adds it to the context. <c>SaveChanges</c> stores it with the other changes, and the relay sends it once they are
-    /// committed.
+    /// Serializes a record and adds it to the context. <c>SaveChanges</c> stores it with the other changes, and the
+    /// relay sends it once they are committed.
     /// </summary>
     /// <param name="context">Its model needs <see cref="AddMilenaOutbox(ModelBuilder, string?)"/>.</param>
     /// <param name="topic">The topic that the record goes to.</param>
     /// <param name="key">Records with one key keep their order. Null for a record that needs no order.</param>
-    /// <param name="value">Null for a tombstone. Later changes of the object, such as an id that the database generates, are not sent.</param>
-    /// <param name="values">Writes the value. Null for the client's default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="value">
+    /// Null for a tombstone. Later changes of the object, such as an id that the database generates, are not sent.
+    /// </param>
+    /// <param name="values">
+    /// Writes the value. Null for the client's default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </param>
     /// <param name="keys">Writes the key. Null as for <paramref name="values"/>.</param>
     /// <param name="headers">The record also gets the header <c>outbox.id</c>, and those of the current trace.</param>
     /// <param name="cancellation">Cancels a serde's wait for its schema.</param>
     /// <exception cref="ArgumentException">No topic can have this name.</exception>
     /// <exception cref="InvalidOperationException">The model has no outbox.</exception>
-    /// <exception cref="NotSupportedException">A type needs a serde. What a serde throws is passed on, too; nothing is added then.</exception>
+    /// <exception cref="NotSupportedException">
+    /// A type needs a serde. What a serde throws is passed on, too; nothing is added then.
+    /// </exception>
     public static async Task AddToOutboxAsync<TKey, TValue>(
-        this DbContext context, string topic, TKey? key, TValue? value, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
-        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null, CancellationToken cancellation = default)
+        this DbContext context,
+        string topic,
+        TKey? key,
+        TValue? value,
+        ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        CancellationToken cancellation = default)
     {
         if (!IsValidTopicName(topic))
         {
-            throw new ArgumentException($"'{topic}' is no name of a topic: use 1 to 249 letters, digits, '.', '_' and '-'.", nameof(topic));
+            throw new ArgumentException(
+                $"'{topic}' is no name of a topic: use 1 to 249 letters, digits, '.', '_' and '-'.", nameof(topic));
         }
 
         var table = context.Table<OutboxRecord>();

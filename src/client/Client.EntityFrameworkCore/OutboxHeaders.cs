@@ -2,13 +2,17 @@ using System.Text;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>The headers of a record in the outbox: their stored form, and the header that identifies the record.</summary>
+/// <summary>
+/// The headers of a record in the outbox: their stored form, and the header that identifies the record.
+/// </summary>
 internal static class OutboxHeaders
 {
     private const string IdHeader = "outbox.id";
 
     /// <summary>Gives the record a new id, and packs its headers.</summary>
-    /// <returns>For each header its name as <see cref="BinaryWriter"/> writes text, its length (i32, -1 for null) and its bytes.</returns>
+    /// <returns>
+    /// For each header its name as <see cref="BinaryWriter"/> writes text, its length (i32, -1 for null) and its bytes.
+    /// </returns>
     public static byte[] Pack(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         var part = new RecordPart(topic, isKey: false, headers);
@@ -40,8 +44,8 @@ internal static class OutboxHeaders
     }
 
     /// <returns>
-    /// Null if no outbox has sent the record to this topic. Stream processors copy the headers of a record to all records that they make of it, so an
-    /// id for another topic identifies nothing.
+    /// Null if no outbox has sent the record to this topic. Stream processors copy the headers of a record to all
+    /// records that they make of it, so an id for another topic identifies nothing.
     /// </returns>
     public static string? FindRecordId(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {

@@ -3,10 +3,14 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>Checks the age of the first outbox row, so all instances of the application report the same, whichever of them is sending.</summary>
+/// <summary>
+/// Checks the age of the first outbox row, so all instances of the application report the same, whichever of them is
+/// sending.
+/// </summary>
 internal sealed class OutboxHealth(DbContext database, TimeSpan maxWait) : IHealthCheck
 {
-    public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var first = await database.Table<OutboxRecord>().OrderBy(record => record.Id)
             .Select(record => new { record.Id, record.Topic, record.TimestampMs, record.Error })

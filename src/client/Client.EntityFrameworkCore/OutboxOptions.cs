@@ -1,6 +1,8 @@
 namespace Milena.Client.EntityFrameworkCore;
 
-/// <summary>How the outboxes of an application are sent. The options are read and checked when the host starts.</summary>
+/// <summary>
+/// How the outboxes of an application are sent. The options are read and checked when the host starts.
+/// </summary>
 public sealed class OutboxOptions
 {
     /// <summary>
@@ -10,8 +12,8 @@ public sealed class OutboxOptions
     public TimeSpan PollInterval { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long the other instances wait for an instance that was killed while it was sending. Brokers get a third of it to acknowledge a record.
-    /// From 1 s to 1 day, and the same in all instances; 30 s by default.
+    /// How long the other instances wait for an instance that was killed while it was sending. Brokers get a third of
+    /// it to acknowledge a record. From 1 s to 1 day, and the same in all instances; 30 s by default.
     /// </summary>
     public TimeSpan Lease { get; set; } = TimeSpan.FromSeconds(30);
 }

@@ -4,8 +4,8 @@ namespace Milena.Client.EntityFrameworkCore;
 
 /// <summary>One relay's claim to be the only sender of an outbox.</summary>
 /// <remarks>
-/// The row holds no time. A relay takes over when it has seen the same turn for a whole lease on its own monotonic clock, so the clocks of the
-/// instances need not agree.
+/// The row holds no time. A relay takes over when it has seen the same turn for a whole lease on its own monotonic
+/// clock, so the clocks of the instances need not agree.
 /// </remarks>
 internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 {
@@ -30,9 +30,12 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 
         // Assume success until the response is there: an update whose response is lost must be released, too.
         _isHeld = true;
-        var updatedRows = await leases.Where(lease => lease.Owner == null || lease.Owner == _self || lease.Turn == expired)
+        var updatedRows = await leases.Where(
+            lease => lease.Owner == null || lease.Owner == _self || lease.Turn == expired)
             .ExecuteUpdateAsync(
-                set => set.SetProperty(lease => lease.Owner, _self).SetProperty(lease => lease.Turn, lease => lease.Turn + 1), cancellation)
+                set => set.SetProperty(lease => lease.Owner, _self)
+                    .SetProperty(lease => lease.Turn, lease => lease.Turn + 1),
+                cancellation)
             .ConfigureAwait(false);
         _isHeld = updatedRows > 0;
         if (_isHeld)
@@ -40,7 +43,8 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
             return true;
         }
 
-        if (await leases.Select(lease => (long?)lease.Turn).SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } turn)
+        if (await leases.Select(lease => (long?)lease.Turn).SingleOrDefaultAsync(cancellation).ConfigureAwait(false)
+            is { } turn)
         {
             if (_observedTurn?.Turn != turn)
             {
@@ -50,7 +54,8 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
             return false;
         }
 
-        // Tests and scripts empty tables, the seeded row included. Of two relays that add it at once, one fails and tries again.
+        // Tests and scripts empty tables, the seeded row included. Of two relays that add it at once, one fails and
+        // tries again.
         leases.Add(new OutboxLease { Id = Row, Owner = _self, Turn = Random.Shared.NextInt64(long.MaxValue / 2) });
         await database.SaveChangesAsync(cancellation).ConfigureAwait(false);
         _isHeld = true;

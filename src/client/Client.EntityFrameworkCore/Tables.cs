@@ -2,7 +2,9 @@ namespace Milena.Client.EntityFrameworkCore;
 
 // These classes are public and not sealed because EF Core's proxies and compiled models refuse other entity types.
 
-/// <summary>A row of the table <c>MilenaOutbox</c>: a record that waits to be sent. Deleting the row gives the record up.</summary>
+/// <summary>
+/// A row of the table <c>MilenaOutbox</c>: a record that waits to be sent. Deleting the row gives the record up.
+/// </summary>
 public class OutboxRecord
 {
     /// <summary>The number that the database has given the row. Records with one key are sent in this order.</summary>
@@ -28,7 +30,9 @@ public class OutboxRecord
 
     internal byte[] Headers { get; set; } = [];
 
-    /// <summary>A hash of topic and key, or a random number for a record without a key. Records of one lane keep their order.</summary>
+    /// <summary>
+    /// A hash of topic and key, or a random number for a record without a key. Records of one lane keep their order.
+    /// </summary>
     internal long Lane { get; set; }
 
     /// <summary>Until this time the record's lane waits, or with <see cref="HoldsTopic"/> its whole topic.</summary>
@@ -37,7 +41,9 @@ public class OutboxRecord
     internal bool HoldsTopic { get; set; }
 }
 
-/// <summary>The one row of the table <c>MilenaOutboxLease</c>, which says which instance of the application is sending.</summary>
+/// <summary>
+/// The one row of the table <c>MilenaOutboxLease</c>, which says which instance of the application is sending.
+/// </summary>
 public class OutboxLease
 {
     internal int Id { get; set; }
@@ -49,7 +55,10 @@ public class OutboxLease
     internal long Turn { get; set; }
 }
 
-/// <summary>A row of the table <c>MilenaInbox</c>: a record that a group has handled. Deleting the row lets the group handle it again.</summary>
+/// <summary>
+/// A row of the table <c>MilenaInbox</c>: a record that a group has handled. Deleting the row lets the group handle it
+/// again.
+/// </summary>
 public class InboxRecord
 {
     /// <summary>A hash of the group and of what identifies the record.</summary>

@@ -2,12 +2,16 @@ using Milena.Model;
 
 namespace Milena.Client.Hosting;
 
-/// <summary>The unfinished records of a hosted consumer. Decides which of them a worker may take, and how far offsets may be committed.</summary>
+/// <summary>
+/// The unfinished records of a hosted consumer. Decides which of them a worker may take, and how far offsets may be
+/// committed.
+/// </summary>
 /// <remarks>
-/// Records that must keep their order form a <see cref="Sequence"/>. A sequence is with one worker, or waits for a time, or is ready; workers take
-/// the ready one with the oldest record. The reader reads only while workers lack ready records, and a partition with too many unfinished records is
-/// paused. A failed record takes its next turn behind those that were read meanwhile, and its sequence does not keep the reader from reading.
-/// Otherwise a few records that fail slowly would occupy all workers for ever. Thread-safe.
+/// Records that must keep their order form a <see cref="Sequence"/>. A sequence is with one worker, or waits for a
+/// time, or is ready; workers take the ready one with the oldest record. The reader reads only while workers lack ready
+/// records, and a partition with too many unfinished records is paused. A failed record takes its next turn behind
+/// those that were read meanwhile, and its sequence does not keep the reader from reading. Otherwise a few records that
+/// fail slowly would occupy all workers for ever. Thread-safe.
 /// </remarks>
 /// <param name="batchSize">The most records that a worker takes at once.</param>
 internal sealed class Backlog(HostedConsumerOptions options, int batchSize, TimeProvider time) : IRecordsInProgress
@@ -16,7 +20,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
     private readonly Lock _lock = new();
     private readonly Dictionary<TopicPartition, Lane> _lanes = [];
-    private readonly SortedSet<Sequence> _ready = new(Comparer<Sequence>.Create(static (left, right) => left.Next.CompareTo(right.Next)));
+    private readonly SortedSet<Sequence> _ready =
+        new(Comparer<Sequence>.Create(static (left, right) => left.Next.CompareTo(right.Next)));
     private readonly LinkedList<TaskCompletionSource> _idleWorkers = [];
     private readonly bool _isByKey = options.Workers > 1 && !options.KeepPartitionOrder;
     private readonly long _maxPerPartition = Math.Max(MaxPerPartition, 2L * options.Workers * batchSize);
@@ -34,7 +39,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         {
             lock (_lock)
             {
-                return _lanes.Values.SelectMany(lane => lane.Entries).FirstOrDefault(entry => entry.Record.Attempts > 0)?.Record;
+                return _lanes.Values.SelectMany(lane => lane.Entries)
+                    .FirstOrDefault(entry => entry.Record.Attempts > 0)?.Record;
             }
         }
     }
@@ -83,7 +89,10 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    /// <summary>Waits for records to work on, which are in the order of reading. Each result must be given to <see cref="GiveBack"/>.</summary>
+    /// <summary>
+    /// Waits for records to work on, which are in the order of reading. Each result must be given to
+    /// <see cref="GiveBack"/>.
+    /// </summary>
     /// <returns>Null after <see cref="Stop"/>.</returns>
     public async ValueTask<IReadOnlyList<Entry>?> TakeAsync()
     {
@@ -104,7 +113,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                     return TakeBatch();
                 }
 
-                idle = _idleWorkers.AddLast(new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+                idle = _idleWorkers.AddLast(
+                    new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
             }
 
             await idle.Value.Task.WaitAsync(wait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -115,7 +125,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    /// <summary>Removes the records that are finished. The others come again after their <see cref="PendingRecord.Wait"/>.</summary>
+    /// <summary>
+    /// Removes the records that are finished. The others come again after their <see cref="PendingRecord.Wait"/>.
+    /// </summary>
     public void GiveBack(IReadOnlyList<Entry> taken)
     {
         lock (_lock)
@@ -176,7 +188,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 return read;
             }
 
-            // The oldest record need not have the lowest offset: offsets begin again after a topic was replaced or truncated.
+            // The oldest record need not have the lowest offset: offsets begin again after a topic was replaced or
+            // truncated.
             var lowest = lane.Entries.MinBy(entry => entry.Record.Read.Offset)?.Record.Read;
             if (lowest is null || lowest.Offset >= read.Offset)
             {
@@ -318,8 +331,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     }
 
     /// <summary>
-    /// Winds up a partition that is being given up. Its next owner would repeat the finished records behind an unfinished one, so the records
-    /// before the last finished one are still worked on, unless they have failed or must wait.
+    /// Winds up a partition that is being given up. Its next owner would repeat the finished records behind an
+    /// unfinished one, so the records before the last finished one are still worked on, unless they have failed or must
+    /// wait.
     /// </summary>
     private void Drain(Lane lane)
     {
@@ -384,7 +398,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         WakeWorkerAndReader();
         return taken;
 
-        bool CanTake(Entry entry, Lane lane) => FitsInBatch(entry) && lane.CanStart(entry) && GetRemainingWait(entry) <= TimeSpan.Zero;
+        bool CanTake(Entry entry, Lane lane) =>
+            FitsInBatch(entry) && lane.CanStart(entry) && GetRemainingWait(entry) <= TimeSpan.Zero;
 
         bool FitsInBatch(Entry entry)
         {
@@ -397,7 +412,10 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    /// <summary>Wakes the reader if there is space, and one worker if there is work. That worker wakes the next when it takes its records.</summary>
+    /// <summary>
+    /// Wakes the reader if there is space, and one worker if there is work. That worker wakes the next when it takes
+    /// its records.
+    /// </summary>
     private void WakeWorkerAndReader()
     {
         if (_ready.Count > 0)
@@ -425,7 +443,8 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     private void PauseOrResumePartition(Lane lane)
     {
         var hysteresisFactor = lane.IsPaused ? 2 : 1;
-        var isFull = lane.Entries.Count * hysteresisFactor >= _maxPerPartition || lane.Bytes * hysteresisFactor > options.Consumer.MaxPartitionBytes;
+        var isFull = lane.Entries.Count * hysteresisFactor >= _maxPerPartition
+            || lane.Bytes * hysteresisFactor > options.Consumer.MaxPartitionBytes;
         if (isFull != lane.IsPaused && lane.Drained is null)
         {
             lane.IsPaused = isFull;
@@ -500,7 +519,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public bool IsPaused { get; set; }
 
-        /// <summary>Set when the partition is being given up. Completes when no worker has records of it, or will take any.</summary>
+        /// <summary>
+        /// Set when the partition is being given up. Completes when no worker has records of it, or will take any.
+        /// </summary>
         public TaskCompletionSource? Drained { get; set; }
 
         /// <summary>Whether no further record may be begun.</summary>

@@ -9,14 +9,16 @@ namespace Milena.Client.Hosting;
 internal sealed record ClientOptionsChange(string Name, Func<ClientOptions, ClientOptions> Apply);
 
 /// <summary>
-/// The settings of an application's client. Further clients for the same cluster, such as the health check's, are created from them too.
+/// The settings of an application's client. Further clients for the same cluster, such as the health check's, are
+/// created from them too.
 /// </summary>
 /// <param name="name">The name of its <see cref="MilenaOptions"/>.</param>
 /// <param name="configure">Applies what <c>AddMilenaClient</c> was given.</param>
 /// <param name="addressesKey">Names the setting with the addresses in errors.</param>
 internal sealed class ClientFactory(string name, Action<MilenaOptions> configure, string addressesKey)
 {
-    public MilenaOptions GetOptions(IServiceProvider services) => services.GetRequiredService<IOptionsMonitor<MilenaOptions>>().Get(name);
+    public MilenaOptions GetOptions(IServiceProvider services) =>
+        services.GetRequiredService<IOptionsMonitor<MilenaOptions>>().Get(name);
 
     public MilenaClient Connect(IServiceProvider services, Func<ClientOptions, ClientOptions>? change = null)
     {
@@ -33,9 +35,11 @@ internal sealed class ClientFactory(string name, Action<MilenaOptions> configure
             DefaultSerdes = services.GetService<ISerdeSource>(),
         };
         configure(options);
-        // Configure<ClientOptions>(section) binds in place, so it gets a copy: the application may share the options that it has returned.
+        // Configure<ClientOptions>(section) binds in place, so it gets a copy: the application may share the options
+        // that it has returned.
         options.Client = options.Client with { Producer = options.Client.Producer with { } };
-        foreach (var binding in services.GetServices<IConfigureOptions<ClientOptions>>().OfType<IConfigureNamedOptions<ClientOptions>>())
+        foreach (var binding in services.GetServices<IConfigureOptions<ClientOptions>>()
+            .OfType<IConfigureNamedOptions<ClientOptions>>())
         {
             binding.Configure(name, options.Client);
         }
@@ -57,7 +61,8 @@ internal sealed class ClientFactory(string name, Action<MilenaOptions> configure
         }
         catch (FormatException e)
         {
-            throw new OptionsValidationException(name, typeof(MilenaOptions), [$"The setting '{addressesKey}' is wrong. {e.Message}"]);
+            throw new OptionsValidationException(
+                name, typeof(MilenaOptions), [$"The setting '{addressesKey}' is wrong. {e.Message}"]);
         }
     }
 }

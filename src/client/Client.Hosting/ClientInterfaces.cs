@@ -7,24 +7,33 @@ public interface IMilenaProducer
 {
     /// <summary>Sends one record, and completes with its place when it is acknowledged.</summary>
     /// <exception cref="ClientException">The cluster refused the record, or did not respond in time.</exception>
-    /// <exception cref="NotSupportedException">A type has no serde: see <see cref="ClientOptions.DefaultSerdes"/>.</exception>
+    /// <exception cref="NotSupportedException">
+    /// A type has no serde: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </exception>
     Task<RecordPosition> SendAsync<TKey, TValue>(
         string topic, TKey? key, TValue? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
         CancellationToken cancellation = default);
 
     /// <summary>Sends one record with a partition, timestamp, serde or delivery time of the caller's choice.</summary>
     /// <remarks>
-    /// An implementation without this method gets the records whose options hold only headers, through <c>SendAsync</c>. As an overload of that
-    /// method it would make calls with null headers ambiguous before C# 13.
+    /// An implementation without this method gets the records whose options hold only headers, through
+    /// <c>SendAsync</c>. As an overload of that method it would make calls with null headers ambiguous before C# 13.
     /// </remarks>
     /// <exception cref="ClientException">The cluster refused the record, or did not respond in time.</exception>
-    /// <exception cref="NotSupportedException">A type has no serde, or the implementation cannot honour the options.</exception>
+    /// <exception cref="NotSupportedException">
+    /// A type has no serde, or the implementation cannot honour the options.
+    /// </exception>
     Task<RecordPosition> ProduceAsync<TKey, TValue>(
-        string topic, TKey? key, TValue? value, SendOptions<TKey, TValue> options, CancellationToken cancellation = default)
+        string topic,
+        TKey? key,
+        TValue? value,
+        SendOptions<TKey, TValue> options,
+        CancellationToken cancellation = default)
     {
         if (options is not { Partition: null, Timestamp: null, Keys: null, Values: null, DeliverAt: null, ScheduleId: null })
         {
-            throw new NotSupportedException($"{GetType().Name} cannot send with a partition, timestamp, serde or delay. Implement ProduceAsync.");
+            throw new NotSupportedException(
+                $"{GetType().Name} cannot send with a partition, timestamp, serde or delay. Implement ProduceAsync.");
         }
 
         return SendAsync(topic, key, value, options.Headers, cancellation);
@@ -34,31 +43,47 @@ public interface IMilenaProducer
 /// <summary>Reads records. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
 public interface IMilenaConsumer
 {
-    /// <summary>Reads a topic as a member of a group. A record counts as processed when the next one is asked for.</summary>
+    /// <summary>
+    /// Reads a topic as a member of a group. A record counts as processed when the next one is asked for.
+    /// </summary>
     /// <exception cref="ClientException">The cluster refuses, or a record cannot be read.</exception>
-    /// <exception cref="NotSupportedException">A type has no serde: see <see cref="ClientOptions.DefaultSerdes"/>.</exception>
-    IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(string topic, string group, CancellationToken cancellation = default);
+    /// <exception cref="NotSupportedException">
+    /// A type has no serde: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </exception>
+    IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+        string topic, string group, CancellationToken cancellation = default);
 
     /// <summary>Reads a topic as a member of a group, with options and serdes of the caller's choice.</summary>
-    /// <param name="values">Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="values">
+    /// Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </param>
     /// <param name="keys">As <paramref name="values"/>.</param>
     /// <exception cref="ClientException">The cluster refuses, or a record cannot be read.</exception>
-    /// <exception cref="NotSupportedException">A type has no serde, or the implementation does not have this method.</exception>
+    /// <exception cref="NotSupportedException">
+    /// A type has no serde, or the implementation does not have this method.
+    /// </exception>
     [OverloadResolutionPriority(-1)]
     IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
         string topic, string group, ConsumerOptions options, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
         CancellationToken cancellation = default) =>
-        throw new NotSupportedException($"{GetType().Name} cannot read with options. Implement the ConsumeAsync that takes ConsumerOptions.");
+        throw new NotSupportedException(
+            $"{GetType().Name} cannot read with options. Implement the ConsumeAsync that takes ConsumerOptions.");
 }
 
-/// <summary>Creates, lists and deletes topics. <c>AddMilenaClient</c> adds it to the services; tests may replace it.</summary>
+/// <summary>
+/// Creates, lists and deletes topics. <c>AddMilenaClient</c> adds it to the services; tests may replace it.
+/// </summary>
 public interface IMilenaAdmin
 {
     /// <summary>Creates the topics that do not exist. The others stay as they are.</summary>
-    /// <exception cref="ClientException">A missing topic cannot be created, or the cluster does not respond.</exception>
+    /// <exception cref="ClientException">
+    /// A missing topic cannot be created, or the cluster does not respond.
+    /// </exception>
     Task EnsureTopicsAsync(IEnumerable<NewTopic> topics, CancellationToken cancellation = default);
 
-    /// <summary>The topics that this client may see, in the order of their names, without the brokers' internal ones.</summary>
+    /// <summary>
+    /// The topics that this client may see, in the order of their names, without the brokers' internal ones.
+    /// </summary>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     Task<IReadOnlyList<TopicListing>> ListTopicsAsync(CancellationToken cancellation = default);
 
@@ -67,11 +92,18 @@ public interface IMilenaAdmin
     Task DeleteTopicAsync(string name, CancellationToken cancellation = default);
 }
 
-/// <summary>A client behind its interfaces. It is not disposable, so that the container disposes the client once, after all its users.</summary>
+/// <summary>
+/// A client behind its interfaces. It is not disposable, so that the container disposes the client once, after all its
+/// users.
+/// </summary>
 internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, IMilenaConsumer, IMilenaAdmin
 {
     public Task<RecordPosition> SendAsync<TKey, TValue>(
-        string topic, TKey? key, TValue? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation) =>
+        string topic,
+        TKey? key,
+        TValue? value,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
+        CancellationToken cancellation) =>
         client.SendAsync(topic, key, value, headers, cancellation: cancellation).AsTask();
 
     public Task<RecordPosition> ProduceAsync<TKey, TValue>(
@@ -80,26 +112,35 @@ internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, I
         if (options is { DeliverAt: null, ScheduleId: null })
         {
             return client.SendAsync(
-                topic, key, value, options.Values ?? client.SerdeOf<TValue>(), options.Keys, options.Headers, options.Partition, options.Timestamp,
+                topic, key, value, options.Values ?? client.SerdeOf<TValue>(), options.Keys, options.Headers,
+                options.Partition, options.Timestamp,
                 cancellation).AsTask();
         }
 
         if (options is not { DeliverAt: { } deliverAt, Partition: null, Timestamp: null })
         {
-            throw new ArgumentException("A schedule needs DeliverAt, and cannot have a Partition or Timestamp.", nameof(options));
+            throw new ArgumentException(
+                "A schedule needs DeliverAt, and cannot have a Partition or Timestamp.", nameof(options));
         }
 
         var producer = client.Producer;
         var keys = options.Keys ?? client.SerdeOf<TKey>();
         var values = options.Values ?? client.SerdeOf<TValue>();
-        return producer.ScheduleAsync(topic, key, value!, keys, values, deliverAt, options.ScheduleId, options.Headers, cancellation).AsTask();
+        return producer.ScheduleAsync(
+            topic, key, value!, keys, values, deliverAt, options.ScheduleId, options.Headers, cancellation).AsTask();
     }
 
-    public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(string topic, string group, CancellationToken cancellation) =>
+    public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
+        string topic, string group, CancellationToken cancellation) =>
         client.ConsumeAsync<TKey, TValue>(topic, group, cancellation);
 
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
-        string topic, string group, ConsumerOptions options, ISerde<TValue>? values, ISerde<TKey>? keys, CancellationToken cancellation) =>
+        string topic,
+        string group,
+        ConsumerOptions options,
+        ISerde<TValue>? values,
+        ISerde<TKey>? keys,
+        CancellationToken cancellation) =>
         client.ConsumeAsync(topic, group, options, values, keys, cancellation: cancellation);
 
     public Task EnsureTopicsAsync(IEnumerable<NewTopic> topics, CancellationToken cancellation) =>
@@ -108,5 +149,6 @@ internal sealed class ClientInterfaces(MilenaClient client) : IMilenaProducer, I
     public Task<IReadOnlyList<TopicListing>> ListTopicsAsync(CancellationToken cancellation) =>
         client.Admin.ListTopicsAsync(cancellation: cancellation);
 
-    public Task DeleteTopicAsync(string name, CancellationToken cancellation) => client.Admin.DeleteTopicAsync(name, cancellation);
+    public Task DeleteTopicAsync(string name, CancellationToken cancellation) =>
+        client.Admin.DeleteTopicAsync(name, cancellation);
 }

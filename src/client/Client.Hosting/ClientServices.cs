@@ -9,23 +9,29 @@ namespace Milena.Client.Hosting;
 
 /// <summary>Puts clients among the services of an application.</summary>
 /// <remarks>
-/// A <see cref="MilenaClient"/> is a singleton, made at its first use and disposed with the host, after the services that were given it. It logs
-/// where the application does, and takes its time from the application's <see cref="TimeProvider"/>, if there is one. An
-/// <see cref="ISerdeSource"/> among the services becomes its <see cref="ClientOptions.DefaultSerdes"/>.
+/// A <see cref="MilenaClient"/> is a singleton, made at its first use and disposed with the host, after the services
+/// that were given it. It logs where the application does, and takes its time from the application's
+/// <see cref="TimeProvider"/>, if there is one. An <see cref="ISerdeSource"/> among the services becomes its
+/// <see cref="ClientOptions.DefaultSerdes"/>.
 /// </remarks>
 public static class ClientServices
 {
     private const string Addresses = "Addresses";
 
     /// <summary>
-    /// Adds a <see cref="MilenaClient"/>, and for it <see cref="IMilenaProducer"/>, <see cref="IMilenaConsumer"/> and <see cref="IMilenaAdmin"/>.
+    /// Adds a <see cref="MilenaClient"/>, and for it <see cref="IMilenaProducer"/>, <see cref="IMilenaConsumer"/> and
+    /// <see cref="IMilenaAdmin"/>.
     /// </summary>
     /// <exception cref="FormatException">An address cannot be read.</exception>
     /// <param name="addresses">As for <see cref="MilenaClient.Connect(string, ClientOptions?)"/>.</param>
     /// <param name="configure">Gets the default options, and returns the options to use.</param>
-    /// <param name="key">For one of several clients: services ask for it with <see cref="FromKeyedServicesAttribute"/>.</param>
+    /// <param name="key">
+    /// For one of several clients: services ask for it with <see cref="FromKeyedServicesAttribute"/>.
+    /// </param>
     public static IServiceCollection AddMilenaClient(
-        this IServiceCollection services, string addresses = "localhost:9092", Func<ClientOptions, ClientOptions>? configure = null,
+        this IServiceCollection services,
+        string addresses = "localhost:9092",
+        Func<ClientOptions, ClientOptions>? configure = null,
         object? key = null)
     {
         // Report a bad address now. Nothing is connected before the first call, and so there is nothing to dispose of.
@@ -34,17 +40,21 @@ public static class ClientServices
     }
 
     /// <summary>
-    /// Adds a client from a configuration section with <c>Addresses</c> and the properties of <see cref="ClientOptions"/>, by name.
+    /// Adds a client from a configuration section with <c>Addresses</c> and the properties of
+    /// <see cref="ClientOptions"/>, by name.
     /// </summary>
     /// <param name="configure">Sets options that a configuration cannot express.</param>
     /// <remarks>
-    /// The section is read when the host starts, or the client is first used. An unknown name or a wrong value is then an
-    /// <see cref="OptionsValidationException"/>.
+    /// The section is read when the host starts, or the client is first used. An unknown name or a wrong value is then
+    /// an <see cref="OptionsValidationException"/>.
     /// </remarks>
     [RequiresUnreferencedCode("Properties are found by their names.")]
     [RequiresDynamicCode("Properties are found by their names.")]
     public static IServiceCollection AddMilenaClient(
-        this IServiceCollection services, IConfiguration section, Func<ClientOptions, ClientOptions>? configure = null, object? key = null)
+        this IServiceCollection services,
+        IConfiguration section,
+        Func<ClientOptions, ClientOptions>? configure = null,
+        object? key = null)
     {
         var addressesKey = Addresses;
         if (section is IConfigurationSection subsection)
@@ -56,18 +66,25 @@ public static class ClientServices
     }
 
     /// <summary>
-    /// Adds a client whose addresses are a connection string, as Aspire's <c>WithReference</c> sets it. Other options come from the configuration
-    /// section <c>Milena</c>.
+    /// Adds a client whose addresses are a connection string, as Aspire's <c>WithReference</c> sets it. Other options
+    /// come from the configuration section <c>Milena</c>.
     /// </summary>
     /// <param name="connectionName">The name in the section <c>ConnectionStrings</c>.</param>
     /// <param name="configure">Sets options that a configuration cannot express.</param>
-    /// <param name="key">For one of several clients: services ask for it with <see cref="FromKeyedServicesAttribute"/>.</param>
+    /// <param name="key">
+    /// For one of several clients: services ask for it with <see cref="FromKeyedServicesAttribute"/>.
+    /// </param>
     /// <returns>The builder's services.</returns>
-    /// <remarks>A missing connection string or a wrong option fails the start with an <see cref="OptionsValidationException"/>.</remarks>
+    /// <remarks>
+    /// A missing connection string or a wrong option fails the start with an <see cref="OptionsValidationException"/>.
+    /// </remarks>
     [RequiresUnreferencedCode("Properties are found by their names.")]
     [RequiresDynamicCode("Properties are found by their names.")]
     public static IServiceCollection AddMilenaClient(
-        this IHostApplicationBuilder builder, string connectionName, Func<ClientOptions, ClientOptions>? configure = null, object? key = null)
+        this IHostApplicationBuilder builder,
+        string connectionName,
+        Func<ClientOptions, ClientOptions>? configure = null,
+        object? key = null)
     {
         var path = ConfigurationPath.Combine("ConnectionStrings", connectionName);
         return RegisterClient(builder.Services, Read, configure, key, path);
@@ -79,9 +96,17 @@ public static class ClientServices
         }
     }
 
-    /// <summary>Changes a client's options: <c>Configure&lt;ClientOptions&gt;(options => options with { ClientId = "billing" })</c>.</summary>
-    /// <remarks>It comes on top of <c>AddMilenaClient</c>, whatever the order of the calls, and below <see cref="MilenaOptions"/>.</remarks>
-    /// <typeparam name="TOptions"><see cref="ClientOptions"/>. They are immutable, so the function returns them.</typeparam>
+    /// <summary>
+    /// Changes a client's options: <c>Configure&lt;ClientOptions&gt;(options => options with { ClientId = "billing"
+    /// })</c>.
+    /// </summary>
+    /// <remarks>
+    /// It comes on top of <c>AddMilenaClient</c>, whatever the order of the calls, and below
+    /// <see cref="MilenaOptions"/>.
+    /// </remarks>
+    /// <typeparam name="TOptions">
+    /// <see cref="ClientOptions"/>. They are immutable, so the function returns them.
+    /// </typeparam>
     /// <param name="name">The client's key; null for the client without one.</param>
     public static IServiceCollection Configure<TOptions>(
         this IServiceCollection services, Func<ClientOptions, ClientOptions> change, string? name = null)
@@ -93,15 +118,21 @@ public static class ClientServices
         if (key is null)
         {
             return services.GetService<MilenaClient>()
-                ?? throw new InvalidOperationException("There is no Milena client among the services: add one with AddMilenaClient.");
+                ?? throw new InvalidOperationException(
+                    "There is no Milena client among the services: add one with AddMilenaClient.");
         }
 
         return services.GetKeyedService<MilenaClient>(key)
-            ?? throw new InvalidOperationException($"There is no Milena client with the key '{key}' among the services.");
+            ?? throw new InvalidOperationException(
+                $"There is no Milena client with the key '{key}' among the services.");
     }
 
     private static IServiceCollection RegisterClient(
-        IServiceCollection services, Action<MilenaOptions> read, Func<ClientOptions, ClientOptions>? configure, object? key, string addressesKey)
+        IServiceCollection services,
+        Action<MilenaOptions> read,
+        Func<ClientOptions, ClientOptions>? configure,
+        object? key,
+        string addressesKey)
     {
         // Keys of other types may have equal texts, so their options get unique names.
         var name = key switch
@@ -112,22 +143,31 @@ public static class ClientServices
         };
         var factory = new ClientFactory(name, ConfigureOptions, addressesKey);
 
-        // Insert it first, so that the application's own Configure calls come on top. Of several clients with one key, the last one counts.
-        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaOptions>>(provider => new ConfigureNamedOptions<MilenaOptions>(
-            name, options => GetFactory(provider).InitializeOptions(options, provider))));
+        // Insert it first, so that the application's own Configure calls come on top. Of several clients with one key,
+        // the last one counts.
+        services.Insert(
+            0,
+            ServiceDescriptor.Singleton<IConfigureOptions<MilenaOptions>>(
+                provider => new ConfigureNamedOptions<MilenaOptions>(
+                    name, options => GetFactory(provider).InitializeOptions(options, provider))));
         services.AddOptions<MilenaOptions>(name).Validate(factory.ValidateAddresses).ValidateOnStart();
         // A null key makes an ordinary service. Try, so that a test's replacement counts wherever it was added.
-        services.TryAddKeyedSingleton<IMilenaProducer>(key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
-        services.TryAddKeyedSingleton<IMilenaConsumer>(key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
-        services.TryAddKeyedSingleton<IMilenaAdmin>(key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
+        services.TryAddKeyedSingleton<IMilenaProducer>(
+            key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
+        services.TryAddKeyedSingleton<IMilenaConsumer>(
+            key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
+        services.TryAddKeyedSingleton<IMilenaAdmin>(
+            key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
         if (key is null)
         {
             services.AddSingleton(factory);
-            return services.AddSingleton(static provider => provider.GetRequiredService<ClientFactory>().Connect(provider));
+            return services.AddSingleton(
+                static provider => provider.GetRequiredService<ClientFactory>().Connect(provider));
         }
 
         services.AddKeyedSingleton(key, factory);
-        return services.AddKeyedSingleton(key, static (provider, key) => provider.GetRequiredKeyedService<ClientFactory>(key).Connect(provider));
+        return services.AddKeyedSingleton(
+            key, static (provider, key) => provider.GetRequiredKeyedService<ClientFactory>(key).Connect(provider));
 
         void ConfigureOptions(MilenaOptions options)
         {
@@ -139,7 +179,9 @@ public static class ClientServices
         }
 
         ClientFactory GetFactory(IServiceProvider provider) =>
-            key is null ? provider.GetRequiredService<ClientFactory>() : provider.GetRequiredKeyedService<ClientFactory>(key);
+            key is null
+                ? provider.GetRequiredService<ClientFactory>()
+                : provider.GetRequiredKeyedService<ClientFactory>(key);
     }
 
     [RequiresUnreferencedCode("Properties are found by their names.")]
@@ -149,7 +191,8 @@ public static class ClientServices
         options.Addresses = section[Addresses] ?? "";
         try
         {
-            CopyWithoutKey(section, Addresses).Bind(options.Client, static binder => binder.ErrorOnUnknownConfiguration = true);
+            CopyWithoutKey(section, Addresses)
+                .Bind(options.Client, static binder => binder.ErrorOnUnknownConfiguration = true);
         }
         catch (InvalidOperationException e)
         {

@@ -6,7 +6,10 @@ namespace Milena.Client.Hosting;
 internal static class ConsumerMetrics
 {
     private static readonly Histogram<double> Duration = ClientTelemetry.Meter.CreateHistogram(
-        "messaging.process.duration", "s", "Calls of handlers with their middleware, for a record or a batch.", advice: ClientTelemetry.Seconds);
+        "messaging.process.duration",
+        "s",
+        "Calls of handlers with their middleware, for a record or a batch.",
+        advice: ClientTelemetry.Seconds);
     private static readonly Counter<long> Outcomes = ClientTelemetry.Meter.CreateCounter<long>(
         "milena.client.processed.messages", "{message}", "Attempts to process a record, by what became of the record.");
     private static readonly UpDownCounter<long> Busy = ClientTelemetry.Meter.CreateUpDownCounter<long>(
@@ -31,5 +34,6 @@ internal static class ConsumerMetrics
         Outcomes.Add(1, tags);
     }
 
-    public static void RecordBusy(string group, int change) => Busy.Add(change, ClientTelemetry.CreateProcessingTags(group, topic: null));
+    public static void RecordBusy(string group, int change) =>
+        Busy.Add(change, ClientTelemetry.CreateProcessingTags(group, topic: null));
 }

@@ -6,18 +6,29 @@ using Milena.Platform;
 
 namespace Milena.Client.Hosting;
 
-/// <summary>Decides what becomes of a record that has failed: another attempt in its place, a retry topic, or the dead-letter topic.</summary>
-internal sealed partial class FailedRecords(MilenaClient client, string group, HostedConsumerOptions options, TimeProvider time, ILogger logger)
+/// <summary>
+/// Decides what becomes of a record that has failed: another attempt in its place, a retry topic, or the dead-letter
+/// topic.
+/// </summary>
+internal sealed partial class FailedRecords(
+    MilenaClient client, string group, HostedConsumerOptions options, TimeProvider time, ILogger logger)
 {
     private const int MaxDoublings = 20;
     private const string RetryPrefix = "retry.";
     private const string Tombstone = "tombstone";
     private static readonly string[] RetryHeaders =
-        [RetryPrefix + "topic", RetryPrefix + "partition", RetryPrefix + "offset", RetryPrefix + "group", RetryPrefix + "error", RetryPrefix + "timestamp", RetryPrefix + Tombstone];
+        [
+            RetryPrefix + "topic", RetryPrefix + "partition", RetryPrefix + "offset", RetryPrefix + "group",
+            RetryPrefix + "error", RetryPrefix + "timestamp", RetryPrefix + Tombstone,
+        ];
 
-    private readonly Dictionary<string, int> _retryTopics = options.RetryTopics.Index().ToDictionary(entry => entry.Item.Name, entry => entry.Index);
+    private readonly Dictionary<string, int> _retryTopics = options.RetryTopics.Index()
+        .ToDictionary(entry => entry.Item.Name, entry => entry.Index);
 
-    /// <summary>Prepares a record for the backlog. One from a retry topic gets its original place back, and the rest of its delay.</summary>
+    /// <summary>
+    /// Prepares a record for the backlog. One from a retry topic gets its original place back, and the rest of its
+    /// delay.
+    /// </summary>
     /// <returns>Null for another group's record in a retry topic. That group reads it itself.</returns>
     public PendingRecord? Receive(ConsumedRecord<byte[], byte[]> read)
     {
@@ -41,7 +52,9 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
     }
 
     /// <summary>Finishes the record by writing it to another topic, or sets the wait before its next attempt.</summary>
-    /// <param name="isHopeless">Whether further attempts would fail in the same way, so that the record is a dead letter at once.</param>
+    /// <param name="isHopeless">
+    /// Whether further attempts would fail in the same way, so that the record is a dead letter at once.
+    /// </param>
     public async Task FailAsync(PendingRecord record, Exception error, bool isHopeless, CancellationToken stopping)
     {
         var isFault = !Causes.IsOutOfMemory(error);
@@ -67,9 +80,13 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
 
         // The other headers already name the partition and offset of an unreadable record.
         var cause = isHopeless ? error.InnerException ?? error : error;
-        if (isFault && topic is not null && await TrySendAsync(original, topic, isRetry, cause, stopping).ConfigureAwait(false))
+        if (isFault
+            && topic is not null
+            && await TrySendAsync(original, topic, isRetry, cause, stopping).ConfigureAwait(false))
         {
-            SetAside(logger, isRetry ? LogLevel.Warning : LogLevel.Error, original.TopicPartition, original.Offset, attempts, topic, error);
+            SetAside(
+                logger, isRetry ? LogLevel.Warning : LogLevel.Error, original.TopicPartition, original.Offset,
+                attempts, topic, error);
             ConsumerMetrics.CountOutcome(group, original.Topic, isRetry ? "retry_topic" : "dead_letter");
             record.IsFinished = true;
             return;
@@ -109,7 +126,8 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
         ConsumedRecord<byte[], byte[]> record, string topic, bool isRetry, Exception cause, CancellationToken stopping)
     {
         var prefix = isRetry ? RetryPrefix : "dead-letter.";
-        KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(prefix + name, Encoding.UTF8.GetBytes(value));
+        KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>
+            new(prefix + name, Encoding.UTF8.GetBytes(value));
         try
         {
             List<KeyValuePair<string, byte[]?>> headers =
@@ -132,7 +150,8 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
             }
             else
             {
-                await client.Producer.SendAsync(topic, record.Key, record.Value, headers, cancellation: stopping).ConfigureAwait(false);
+                await client.Producer.SendAsync(topic, record.Key, record.Value, headers, cancellation: stopping)
+                    .ConfigureAwait(false);
             }
 
             return true;
@@ -145,12 +164,17 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
     }
 
     private async Task ScheduleRetryAsync(
-        ConsumedRecord<byte[], byte[]> record, RetryTopic retry, List<KeyValuePair<string, byte[]?>> headers, CancellationToken stopping)
+        ConsumedRecord<byte[], byte[]> record,
+        RetryTopic retry,
+        List<KeyValuePair<string, byte[]?>> headers,
+        CancellationToken stopping)
     {
-        var target = await client.Producer.FindScheduleTargetAsync(retry.ScheduleTopic!, stopping).ConfigureAwait(false);
+        var target =
+            await client.Producer.FindScheduleTargetAsync(retry.ScheduleTopic!, stopping).ConfigureAwait(false);
         if (target != retry.Name)
         {
-            throw new ClientException(ErrorCode.InvalidTopicException, $"The schedule topic {retry.ScheduleTopic} delivers to {target}.");
+            throw new ClientException(
+                ErrorCode.InvalidTopicException, $"The schedule topic {retry.ScheduleTopic} delivers to {target}.");
         }
 
         if (record.Value is null)
@@ -161,18 +185,30 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
 
         // Each schedule has its own id, so that failed records of one key do not replace each other.
         await client.ScheduleAsync(
-            retry.ScheduleTopic!, record.Key, record.Value ?? [], time.GetUtcNow() + retry.Delay, $"{Guid.CreateVersion7():N}", headers, stopping)
+            retry.ScheduleTopic!, record.Key, record.Value ?? [], time.GetUtcNow() + retry.Delay,
+            $"{Guid.CreateVersion7():N}", headers, stopping)
             .ConfigureAwait(false);
     }
 
     [LoggerMessage(Level = LogLevel.Error,
         Message = "{Partition}, offset {Offset}: attempt {Attempts} to process the record has failed. The next one begins in {Wait}")]
-    private static partial void Failed(ILogger logger, TopicPartition partition, long offset, int attempts, TimeSpan wait, Exception error);
+    private static partial void Failed(
+        ILogger logger, TopicPartition partition, long offset, int attempts, TimeSpan wait, Exception error);
 
-    [LoggerMessage(Message = "{Partition}, offset {Offset}: attempt {Attempts} to process the record has failed. It is now in the topic {Topic}")]
+    [LoggerMessage(
+        Message = "{Partition}, offset {Offset}: attempt {Attempts} to process the record has failed. It is now in the topic {Topic}")]
     private static partial void SetAside(
-        ILogger logger, LogLevel level, TopicPartition partition, long offset, int attempts, string topic, Exception error);
+        ILogger logger,
+        LogLevel level,
+        TopicPartition partition,
+        long offset,
+        int attempts,
+        string topic,
+        Exception error);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "{Partition}, offset {Offset}: the record cannot be sent to the topic {Topic}: {Reason}")]
-    private static partial void NotSetAside(ILogger logger, TopicPartition partition, long offset, string topic, string reason);
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "{Partition}, offset {Offset}: the record cannot be sent to the topic {Topic}: {Reason}")]
+    private static partial void NotSetAside(
+        ILogger logger, TopicPartition partition, long offset, string topic, string reason);
 }

@@ -5,7 +5,10 @@ using Milena.Model;
 
 namespace Milena.Client.Hosting;
 
-/// <summary>Runs the handlers of one consumer, each in a scope of its own and within its time limit. Logs a handler that works for long.</summary>
+/// <summary>
+/// Runs the handlers of one consumer, each in a scope of its own and within its time limit. Logs a handler that works
+/// for long.
+/// </summary>
 internal sealed partial class HandlerRunner : IAsyncDisposable
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
@@ -23,11 +26,16 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
         _options = options;
         _time = time;
         _logger = logger;
-        var interval = options.Consumer.MaxPollInterval < CheckInterval ? options.Consumer.MaxPollInterval : CheckInterval;
+        var interval = options.Consumer.MaxPollInterval < CheckInterval
+            ? options.Consumer.MaxPollInterval
+            : CheckInterval;
         _timer = time.CreateTimer(_ => WarnIfSlow(), null, interval, interval);
     }
 
-    /// <summary>Names a handler that has worked for longer than <see cref="ConsumerOptions.MaxPollInterval"/>; null if there is none.</summary>
+    /// <summary>
+    /// Names a handler that has worked for longer than <see cref="ConsumerOptions.MaxPollInterval"/>; null if there is
+    /// none.
+    /// </summary>
     public string? Slowest
     {
         get
@@ -47,9 +55,14 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
         }
     }
 
-    /// <exception cref="TimeoutException">The handler has exceeded <see cref="HostedConsumerOptions.HandlerTimeout"/>.</exception>
+    /// <exception cref="TimeoutException">
+    /// The handler has exceeded <see cref="HostedConsumerOptions.HandlerTimeout"/>.
+    /// </exception>
     public async Task RunAsync(
-        TopicPartition partition, long offset, Func<IServiceProvider, CancellationToken, Task> handle, CancellationToken stopping)
+        TopicPartition partition,
+        long offset,
+        Func<IServiceProvider, CancellationToken, Task> handle,
+        CancellationToken stopping)
     {
         var work = new Work(partition, offset, _time.GetTimestamp());
         _running[work] = true;
@@ -72,7 +85,8 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
-    private async Task RunWithTimeoutAsync(TimeSpan limit, Func<IServiceProvider, CancellationToken, Task> handle, CancellationToken stopping)
+    private async Task RunWithTimeoutAsync(
+        TimeSpan limit, Func<IServiceProvider, CancellationToken, Task> handle, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(limit, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(stopping, timeout.Token);
@@ -90,7 +104,8 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
         catch (TimeoutException e) when (e != running.Exception?.InnerException)
         {
             await linked.CancelAsync().ConfigureAwait(false);
-            throw new TimeoutException($"The handler has not ended within its HandlerTimeout of {limit}. It ignores its token, and is left running.");
+            throw new TimeoutException(
+                $"The handler has not ended within its HandlerTimeout of {limit}. It ignores its token, and is left running.");
         }
     }
 

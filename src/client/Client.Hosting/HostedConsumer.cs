@@ -8,7 +8,9 @@ namespace Milena.Client.Hosting;
 
 /// <summary>What a hosted consumer reads, and what it does with the records.</summary>
 /// <param name="TakesBatches">False if <paramref name="Handle"/> must get one record at a time.</param>
-/// <param name="Keys">Null until the client's default is looked up. The same holds for <paramref name="Values"/>.</param>
+/// <param name="Keys">
+/// Null until the client's default is looked up. The same holds for <paramref name="Values"/>.
+/// </param>
 internal sealed record ConsumerRegistration<TKey, TValue>(
     IReadOnlySet<string> Topics,
     string Group,
@@ -29,14 +31,19 @@ internal interface IHostedConsumer
     Task StopAloneAsync(CancellationToken cancellation);
 }
 
-/// <summary>Reads topics into a <see cref="Backlog"/> while the host runs, and runs the workers that empty it.</summary>
+/// <summary>
+/// Reads topics into a <see cref="Backlog"/> while the host runs, and runs the workers that empty it.
+/// </summary>
 /// <remarks>
-/// The reader waits for no handler, so commits and rebalances go on beside them. A permanent cluster error ends this service, and with it the host,
-/// unless <c>HostOptions.BackgroundServiceExceptionBehavior</c> says otherwise.
+/// The reader waits for no handler, so commits and rebalances go on beside them. A permanent cluster error ends this
+/// service, and with it the host, unless <c>HostOptions.BackgroundServiceExceptionBehavior</c> says otherwise.
 /// </remarks>
 internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, IHostedConsumer
 {
-    /// <summary>How often a stopping consumer checks whether a broker responds. A broker that is back is noticed within this time.</summary>
+    /// <summary>
+    /// How often a stopping consumer checks whether a broker responds. A broker that is back is noticed within this
+    /// time.
+    /// </summary>
     private static readonly TimeSpan OutageCheckInterval = TimeSpan.FromSeconds(2);
 
     private readonly ConsumerRegistration<TKey, TValue> _registration;
@@ -94,7 +101,10 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         return base.StartAsync(cancellationToken);
     }
 
-    /// <summary>Stops all consumers of the host. The host stops its services in turn, so one consumer could use up the time of all.</summary>
+    /// <summary>
+    /// Stops all consumers of the host. The host stops its services in turn, so one consumer could use up the time of
+    /// all.
+    /// </summary>
     public override Task StopAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(_allConsumers.Select(consumer => consumer.StopAloneAsync(cancellationToken)));
 
@@ -104,14 +114,17 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     {
         string[] retryTopics = [.. _options.RetryTopics.Select(topic => topic.Name)];
         using var givingUp = new CancellationTokenSource();
-        await using var outageCheck = _time.CreateTimer(_ => GiveUpInOutage(givingUp), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        // A record is committed once it is in another topic, so that write must not depend on the application's acks or transactions.
-        await using var sender = _client.With(_client.Options with { Producer = _client.Options.Producer.WithAllAcks() });
+        await using var outageCheck = _time.CreateTimer(
+            _ => GiveUpInOutage(givingUp), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        // A record is committed once it is in another topic, so that write must not depend on the application's acks or
+        // transactions.
+        await using var sender = _client.With(
+            _client.Options with { Producer = _client.Options.Producer.WithAllAcks() });
         // A dead letter that is given up is not lost: its record is not committed.
         _ = givingUp.Token.Register(() => _ = sender.AbortAsync());
         var failedRecords = new FailedRecords(sender, Group, _options, _time, _logger);
-        // Read bytes, so that a record that the serde cannot read can still be sent to the dead-letter topic. A member that left its group during a
-        // slow handler could not commit the record, and would process it again for ever.
+        // Read bytes, so that a record that the serde cannot read can still be sent to the dead-letter topic. A member
+        // that left its group during a slow handler could not commit the record, and would process it again for ever.
         await using var consumer = _client.CreateConsumer<byte[], byte[]>(Group, _options.Consumer with
         {
             StaysWhileWorking = true,
@@ -121,15 +134,18 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             GivenUp = givingUp.Token,
         });
         _consumer = consumer;
-        consumer.Subscribe([.. _registration.Topics, .. retryTopics], new RebalanceCallbacks { Shared = OnGroupJoinedAsync });
+        consumer.Subscribe(
+            [.. _registration.Topics, .. retryTopics], new RebalanceCallbacks { Shared = OnGroupJoinedAsync });
 
         await using var handlers = new HandlerRunner(_services, _options, _time, _logger);
         _handlers = handlers;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
-        // Stop the backlog at once, and not after the reader: workers would spin on records that they may no longer begin.
+        // Stop the backlog at once, and not after the reader: workers would spin on records that they may no longer
+        // begin.
         await using var stop = ending.Token.Register(_backlog.Stop);
         var worker = new Worker<TKey, TValue>(_registration, handlers, failedRecords, _time, _logger);
-        var workers = Enumerable.Range(0, _options.Workers).Select(_ => Task.Run(() => worker.RunAsync(_backlog, ending), CancellationToken.None))
+        var workers = Enumerable.Range(0, _options.Workers)
+            .Select(_ => Task.Run(() => worker.RunAsync(_backlog, ending), CancellationToken.None))
             .ToList();
         try
         {
@@ -146,7 +162,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         {
             await consumer.CommitAsync(givingUp.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is ClientException || (e is OperationCanceledException && givingUp.IsCancellationRequested))
+        catch (Exception e)
+            when (e is ClientException || (e is OperationCanceledException && givingUp.IsCancellationRequested))
         {
             NotCommitted(_logger, Group, _client.Outage ?? e.Message);
         }
@@ -185,7 +202,8 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         }
     }
 
-    private async Task ReadIntoBacklogAsync(Consumer<byte[], byte[]> consumer, FailedRecords failedRecords, CancellationToken stopping)
+    private async Task ReadIntoBacklogAsync(
+        Consumer<byte[], byte[]> consumer, FailedRecords failedRecords, CancellationToken stopping)
     {
         while (true)
         {
@@ -208,11 +226,13 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             {
                 _readError = e.Message;
                 NotRead(_logger, Group, e.Message);
-                await Task.Delay(_options.RetryBackoff, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(_options.RetryBackoff, _time, stopping)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
             }
 
-            // An error here must end the consumer. The next read would make records committable that the backlog does not have.
+            // An error here must end the consumer. The next read would make records committable that the backlog does
+            // not have.
             _backlog.Add(consumer, records.Select(failedRecords.Receive).OfType<PendingRecord>());
             _readError = null;
         }
@@ -225,9 +245,13 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         return Task.CompletedTask;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: records cannot be read, and the consumer tries again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Group {Group}: records cannot be read, and the consumer tries again: {Reason}")]
     private static partial void NotRead(ILogger logger, string group, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: offsets are not committed, and their records will be read again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Group {Group}: offsets are not committed, and their records will be read again: {Reason}")]
     private static partial void NotCommitted(ILogger logger, string group, string reason);
 }

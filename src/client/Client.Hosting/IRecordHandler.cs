@@ -4,23 +4,38 @@ namespace Milena.Client.Hosting;
 public interface IRecordHandler<TKey, TValue>
 {
     /// <summary>When it returns, the record counts as processed; when it throws, the record comes again.</summary>
-    /// <param name="stopping">Cancelled when the host stops, and after <see cref="HostedConsumerOptions.HandlerTimeout"/>.</param>
+    /// <param name="stopping">
+    /// Cancelled when the host stops, and after <see cref="HostedConsumerOptions.HandlerTimeout"/>.
+    /// </param>
     Task HandleAsync(ConsumedRecord<TKey, TValue> record, CancellationToken stopping);
 }
 
-/// <summary>Processes the records of a hosted consumer in batches. Made again for each batch, with its scoped services.</summary>
+/// <summary>
+/// Processes the records of a hosted consumer in batches. Made again for each batch, with its scoped services.
+/// </summary>
 public interface IBatchHandler<TKey, TValue>
 {
-    /// <summary>When it returns, all records count as processed; when it throws, each comes again in a batch of its own.</summary>
-    /// <param name="records">From 1 to <see cref="HostedConsumerOptions.BatchSize"/> records of any partitions, in the order of reading.</param>
-    /// <param name="stopping">Cancelled when the host stops, and after <see cref="HostedConsumerOptions.HandlerTimeout"/>.</param>
+    /// <summary>
+    /// When it returns, all records count as processed; when it throws, each comes again in a batch of its own.
+    /// </summary>
+    /// <param name="records">
+    /// From 1 to <see cref="HostedConsumerOptions.BatchSize"/> records of any partitions, in the order of reading.
+    /// </param>
+    /// <param name="stopping">
+    /// Cancelled when the host stops, and after <see cref="HostedConsumerOptions.HandlerTimeout"/>.
+    /// </param>
     Task HandleAsync(IReadOnlyList<ConsumedRecord<TKey, TValue>> records, CancellationToken stopping);
 }
 
-/// <summary>Runs around each call of a hosted consumer's handler, in the handler's scope and within its time limit.</summary>
+/// <summary>
+/// Runs around each call of a hosted consumer's handler, in the handler's scope and within its time limit.
+/// </summary>
 public interface IConsumerMiddleware
 {
-    /// <summary>When it returns, the records count as processed, even if the handler was not called; when it throws, they have failed.</summary>
+    /// <summary>
+    /// When it returns, the records count as processed, even if the handler was not called; when it throws, they have
+    /// failed.
+    /// </summary>
     /// <param name="next">Calls the next middleware, or the handler, and throws what these throw.</param>
     /// <param name="stopping">The handler's token.</param>
     Task InvokeAsync(HandlerContext context, Func<Task> next, CancellationToken stopping);
@@ -28,6 +43,10 @@ public interface IConsumerMiddleware
 
 /// <summary>What middleware knows about a call of a handler.</summary>
 /// <param name="Group">The consumer's group.</param>
-/// <param name="Records">The record, or the records of the batch, with the keys and values that the handler gets.</param>
-/// <param name="Attempt">1 for the first attempt at the first record. Attempts outside retry topics are counted again after a rebalance.</param>
+/// <param name="Records">
+/// The record, or the records of the batch, with the keys and values that the handler gets.
+/// </param>
+/// <param name="Attempt">
+/// 1 for the first attempt at the first record. Attempts outside retry topics are counted again after a rebalance.
+/// </param>
 public sealed record HandlerContext(string Group, IReadOnlyList<ConsumedRecord<object, object>> Records, int Attempt);

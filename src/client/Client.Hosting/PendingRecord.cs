@@ -26,10 +26,13 @@ internal sealed class PendingRecord(ConsumedRecord<byte[], byte[]> read)
     /// <summary>Whether the record must not share a batch, so that its failure fails no other record.</summary>
     public bool IsAlone { get; set; }
 
-    /// <summary>Whether the record is handled or written to another topic, so that its offset may be committed.</summary>
+    /// <summary>
+    /// Whether the record is handled or written to another topic, so that its offset may be committed.
+    /// </summary>
     public bool IsFinished { get; set; }
 
     public TopicPartition Partition => Read.TopicPartition;
 
-    public long Bytes { get; } = (read.Key?.Length ?? 0) + (read.Value?.Length ?? 0) + read.Headers.Sum(header => header.Value?.Length ?? 0L);
+    public long Bytes { get; } = (read.Key?.Length ?? 0) + (read.Value?.Length ?? 0)
+        + read.Headers.Sum(header => header.Value?.Length ?? 0L);
 }

@@ -18,10 +18,19 @@ public sealed record SendOptions<TKey, TValue>
     /// <summary>The record's headers; null for none.</summary>
     public IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers { get; init; }
 
-    /// <summary>When the record is to appear in the target of the schedule topic to which it is sent. Null for an ordinary record.</summary>
-    /// <remarks>It excludes <see cref="Partition"/> and <see cref="Timestamp"/>. Sending fails if the topic is no schedule topic.</remarks>
+    /// <summary>
+    /// When the record is to appear in the target of the schedule topic to which it is sent. Null for an ordinary
+    /// record.
+    /// </summary>
+    /// <remarks>
+    /// It excludes <see cref="Partition"/> and <see cref="Timestamp"/>. Sending fails if the topic is no schedule
+    /// topic.
+    /// </remarks>
     public DateTimeOffset? DeliverAt { get; init; }
 
-    /// <summary>With <see cref="DeliverAt"/>, the name by which the schedule is replaced or cancelled. Null for the record's key.</summary>
+    /// <summary>
+    /// With <see cref="DeliverAt"/>, the name by which the schedule is replaced or cancelled. Null for the record's
+    /// key.
+    /// </summary>
     public string? ScheduleId { get; init; }
 }

@@ -7,32 +7,45 @@ namespace Milena.Client.Hosting;
 /// <summary>Creates an application's topics when its host starts.</summary>
 public static partial class TopicServices
 {
-    /// <summary>Creates the topics that are missing, before any hosted service starts. Topics that exist stay as they are.</summary>
+    /// <summary>
+    /// Creates the topics that are missing, before any hosted service starts. Topics that exist stay as they are.
+    /// </summary>
     /// <remarks>
-    /// The log warns of a topic with another number of partitions. The host's start throws a <see cref="ClientException"/> if the cluster refuses,
-    /// or does not respond within <see cref="ClientOptions.CallTimeout"/>.
+    /// The log warns of a topic with another number of partitions. The host's start throws a
+    /// <see cref="ClientException"/> if the cluster refuses, or does not respond within
+    /// <see cref="ClientOptions.CallTimeout"/>.
     /// </remarks>
     /// <param name="key">The client's key, as passed to <c>AddMilenaClient</c>.</param>
-    public static IServiceCollection AddMilenaTopics(this IServiceCollection services, IReadOnlyCollection<NewTopic> topics, object? key = null) =>
+    public static IServiceCollection AddMilenaTopics(
+        this IServiceCollection services, IReadOnlyCollection<NewTopic> topics, object? key = null) =>
         services.AddSingleton<IHostedService>(provider => new Creator(
-            ClientServices.GetRequiredClient(provider, key), topics, provider.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(TopicServices))));
+            ClientServices.GetRequiredClient(provider, key),
+            topics,
+            provider.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(TopicServices))));
 
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "The topic {Topic} has {Partitions} partitions, not {Wanted} as AddMilenaTopics asks. It stays as it is")]
     private static partial void Differs(ILogger logger, string topic, int partitions, int wanted);
 
-    /// <summary>Works before the start, because a consumer would have the brokers create a missing topic with their defaults.</summary>
-    private sealed class Creator(MilenaClient client, IReadOnlyCollection<NewTopic> topics, ILogger logger) : IHostedLifecycleService
+    /// <summary>
+    /// Works before the start, because a consumer would have the brokers create a missing topic with their defaults.
+    /// </summary>
+    private sealed class Creator(MilenaClient client, IReadOnlyCollection<NewTopic> topics, ILogger logger)
+        : IHostedLifecycleService
     {
         public async Task StartingAsync(CancellationToken cancellationToken)
         {
-            // Describe them first, because a broker may not know a new topic yet. Missing topics are errors of the result.
-            var existing = await client.Admin.DescribeTopicsAsync(topics.Select(topic => topic.Name).Distinct(), cancellation: cancellationToken)
+            // Describe them first, because a broker may not know a new topic yet. Missing topics are errors of the
+            // result.
+            var existing = await client.Admin.DescribeTopicsAsync(
+                topics.Select(topic => topic.Name).Distinct(), cancellation: cancellationToken)
                 .ConfigureAwait(false);
             foreach (var topic in topics)
             {
                 var wanted = topic.Partitions ?? topic.Replicas?.Count ?? 0;
-                if (wanted > 0 && existing.Values.TryGetValue(topic.Name, out var found) && found.Partitions.Count != wanted)
+                if (wanted > 0
+                    && existing.Values.TryGetValue(topic.Name, out var found)
+                    && found.Partitions.Count != wanted)
                 {
                     Differs(logger, topic.Name, found.Partitions.Count, wanted);
                 }

@@ -6,17 +6,28 @@ using Milena.Platform;
 
 namespace Milena.Client.Hosting;
 
-/// <summary>Takes records from the backlog, reads their keys and values, and calls the middleware and the handler.</summary>
-/// <remarks>A single record is a batch of one. A batch that fails counts against no record: each comes again alone.</remarks>
+/// <summary>
+/// Takes records from the backlog, reads their keys and values, and calls the middleware and the handler.
+/// </summary>
+/// <remarks>
+/// A single record is a batch of one. A batch that fails counts against no record: each comes again alone.
+/// </remarks>
 internal sealed partial class Worker<TKey, TValue>(
-    ConsumerRegistration<TKey, TValue> registration, HandlerRunner handlers, FailedRecords failed, TimeProvider time, ILogger logger)
+    ConsumerRegistration<TKey, TValue> registration,
+    HandlerRunner handlers,
+    FailedRecords failed,
+    TimeProvider time,
+    ILogger logger)
 {
-    private const string HowToSkip = "To continue behind such records, set DeadLetterTopic or OnUnreadable of HostedConsumerOptions.";
+    private const string HowToSkip =
+        "To continue behind such records, set DeadLetterTopic or OnUnreadable of HostedConsumerOptions.";
 
     private readonly string _group = registration.Group;
 
     /// <summary>Works until the backlog is stopped.</summary>
-    /// <param name="ending">Cancels the handlers. A worker that fails outside its handler cancels it, which ends the whole consumer.</param>
+    /// <param name="ending">
+    /// Cancels the handlers. A worker that fails outside its handler cancels it, which ends the whole consumer.
+    /// </param>
     public async Task RunAsync(Backlog backlog, CancellationTokenSource ending)
     {
         try
@@ -73,7 +84,11 @@ internal sealed partial class Worker<TKey, TValue>(
             }
             else if (registration.Options.OnUnreadable is { } handle)
             {
-                await handlers.RunAsync(unreadable.Partition, unreadable.Offset, (scope, token) => handle(unreadable, scope, token), stopping)
+                await handlers.RunAsync(
+                    unreadable.Partition,
+                    unreadable.Offset,
+                    (scope, token) => handle(unreadable, scope, token),
+                    stopping)
                     .ConfigureAwait(false);
             }
             else
@@ -85,12 +100,14 @@ internal sealed partial class Worker<TKey, TValue>(
             foreach (var record in records)
             {
                 record.IsFinished = true;
-                ConsumerMetrics.CountOutcome(_group, record.Original.Topic, unreadable is null ? "handled" : "unreadable");
+                ConsumerMetrics.CountOutcome(
+                    _group, record.Original.Topic, unreadable is null ? "handled" : "unreadable");
             }
         }
         catch (Exception e) when (stopping.IsCancellationRequested)
         {
-            // Libraries report a cancelled call with errors of any type, so this is no fault of the records. The group will read them again.
+            // Libraries report a cancelled call with errors of any type, so this is no fault of the records. The group
+            // will read them again.
             Interrupted(logger, e is OperationCanceledException ? LogLevel.Debug : LogLevel.Warning, _group, e);
         }
         catch (Exception e) when (records.Count > 1)
@@ -104,16 +121,20 @@ internal sealed partial class Worker<TKey, TValue>(
         }
     }
 
-    private async Task InvokeHandlerAsync(List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
+    private async Task InvokeHandlerAsync(
+        List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
     {
         var first = batch[0];
         var startedAt = time.GetTimestamp();
-        using var activity = registration.TakesBatches ? ClientTelemetry.StartProcessing(batch) : first.StartProcessing();
+        using var activity = registration.TakesBatches
+            ? ClientTelemetry.StartProcessing(batch)
+            : first.StartProcessing();
         activity?.SetTag("messaging.consumer.group.name", _group).SetTag("milena.attempt", attempt);
         Exception? error = null;
         try
         {
-            await handlers.RunAsync(first.TopicPartition, first.Offset, RunPipelineAsync, stopping).ConfigureAwait(false);
+            await handlers.RunAsync(first.TopicPartition, first.Offset, RunPipelineAsync, stopping)
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -142,11 +163,14 @@ internal sealed partial class Worker<TKey, TValue>(
             return next();
         }
 
-        static ConsumedRecord<object, object> ToUntypedRecord(ConsumedRecord<TKey, TValue> record) => WithKeyAndValue<TKey, TValue, object, object>(
-            record, record.Key, record.Value);
+        static ConsumedRecord<object, object> ToUntypedRecord(ConsumedRecord<TKey, TValue> record) =>
+            WithKeyAndValue<TKey, TValue, object, object>(
+                record, record.Key, record.Value);
     }
 
-    /// <summary>Returns the record, or why it cannot be read. Throws if a serde cannot fetch what it needs, such as a schema.</summary>
+    /// <summary>
+    /// Returns the record, or why it cannot be read. Throws if a serde cannot fetch what it needs, such as a schema.
+    /// </summary>
     private async ValueTask<(ConsumedRecord<TKey, TValue>? Read, UnreadableRecordException? Unreadable)> DeserializeRecordAsync(
         PendingRecord pending, CancellationToken stopping)
     {
@@ -170,7 +194,8 @@ internal sealed partial class Worker<TKey, TValue>(
         }
         catch (Exception e) when (!Causes.IsOutOfMemory(e))
         {
-            return (null, UnreadableRecordException.FromSerdeError(record, isAtKey, isAtKey ? typeof(TKey) : typeof(TValue), e));
+            return (null,
+                UnreadableRecordException.FromSerdeError(record, isAtKey, isAtKey ? typeof(TKey) : typeof(TValue), e));
         }
 
         ValueTask PrepareAsync<T>(ISerde<T> serde, byte[]? bytes, bool isKey)
@@ -208,9 +233,12 @@ internal sealed partial class Worker<TKey, TValue>(
             LeaderEpoch = record.LeaderEpoch,
         };
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Group {Group}: a batch of {Count} records has failed. Each of them is tried alone")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "Group {Group}: a batch of {Count} records has failed. Each of them is tried alone")]
     private static partial void BatchFailed(ILogger logger, string group, int count, Exception error);
 
-    [LoggerMessage(Message = "Group {Group}: a handler has failed while the consumer stops. Its records will be read again")]
+    [LoggerMessage(
+        Message = "Group {Group}: a handler has failed while the consumer stops. Its records will be read again")]
     private static partial void Interrupted(ILogger logger, LogLevel level, string group, Exception error);
 }

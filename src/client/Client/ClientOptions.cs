@@ -6,7 +6,9 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>How a client works. Names in parentheses are those of the Java client's settings, whose defaults these are.</summary>
+/// <summary>
+/// How a client works. Names in parentheses are those of the Java client's settings, whose defaults these are.
+/// </summary>
 public sealed record ClientOptions
 {
     /// <summary>What brokers call this client in their logs and quotas (<c>client.id</c>).</summary>
@@ -21,35 +23,46 @@ public sealed record ClientOptions
     /// <summary>How old the client's knowledge of leaders may get (<c>metadata.max.age.ms</c>).</summary>
     public TimeSpan MetadataMaxAge { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The wait before the first retry; it doubles with each further retry (<c>retry.backoff.ms</c>).</summary>
+    /// <summary>
+    /// The wait before the first retry; it doubles with each further retry (<c>retry.backoff.ms</c>).
+    /// </summary>
     public TimeSpan RetryBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The longest of these waits (<c>retry.backoff.max.ms</c>).</summary>
     public TimeSpan RetryBackoffMax { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Whether brokers may create a topic when a producer or consumer first asks for it, if their settings say so (<c>allow.auto.create.topics</c>).
+    /// Whether brokers may create a topic when a producer or consumer first asks for it, if their settings say so
+    /// (<c>allow.auto.create.topics</c>).
     /// </summary>
     public bool AllowTopicCreation { get; init; } = true;
 
-    /// <summary>TLS and the login on connections over TCP (<c>security.protocol</c>); null for plain connections without a login.</summary>
+    /// <summary>
+    /// TLS and the login on connections over TCP (<c>security.protocol</c>); null for plain connections without a
+    /// login.
+    /// </summary>
     public SecurityOptions? Security { get; init; }
 
     /// <summary>
-    /// The format of types that <see cref="Serdes"/> does not know, for calls that name no serde: <see cref="Serdes.Json(JsonSerializerOptions?)"/>,
-    /// or schemas of a registry. Null makes such calls throw a <see cref="NotSupportedException"/>.
+    /// The format of types that <see cref="Serdes"/> does not know, for calls that name no serde:
+    /// <see cref="Serdes.Json(JsonSerializerOptions?)"/>, or schemas of a registry. Null makes such calls throw a
+    /// <see cref="NotSupportedException"/>.
     /// </summary>
     public ISerdeSource? DefaultSerdes { get; init; }
 
     /// <summary>The options of <see cref="MilenaClient.Producer"/>.</summary>
     public ProducerOptions Producer { get; init; } = new();
 
-    /// <summary>Where the client logs, in the categories below <c>Milena.Client</c>. By default it logs nothing.</summary>
+    /// <summary>
+    /// Where the client logs, in the categories below <c>Milena.Client</c>. By default it logs nothing.
+    /// </summary>
     public ILoggerFactory Logs { get; init; } = NullLoggerFactory.Instance;
 
     /// <summary>The clock for timeouts, back-offs and the timestamps of records.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>The budget for the buffers of producers and consumers, in a client of a node's service; otherwise null.</summary>
+    /// <summary>
+    /// The budget for the buffers of producers and consumers, in a client of a node's service; otherwise null.
+    /// </summary>
     internal ServiceMemory? Memory { get; init; }
 }

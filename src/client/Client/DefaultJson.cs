@@ -6,8 +6,14 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Milena.Client;
 
-/// <summary>The default JSON options. They write a type's properties; for a type without any, such as a tuple, its public fields.</summary>
-/// <remarks>Fields of a type that has properties are omitted. Including them would change serialized keys, which would then miss their stored state.</remarks>
+/// <summary>
+/// The default JSON options. They write a type's properties; for a type without any, such as a tuple, its public
+/// fields.
+/// </summary>
+/// <remarks>
+/// Fields of a type that has properties are omitted. Including them would change serialized keys, which would then miss
+/// their stored state.
+/// </remarks>
 [RequiresUnreferencedCode("System.Text.Json reflects on the type.")]
 [RequiresDynamicCode("System.Text.Json reflects on the type.")]
 internal static class DefaultJson
@@ -21,7 +27,9 @@ internal static class DefaultJson
     private static void OmitFieldsIfTypeHasProperties(JsonTypeInfo type)
     {
         var fields = type.Properties
-            .Where(member => member.AttributeProvider is FieldInfo field && !field.IsDefined(typeof(JsonIncludeAttribute))).ToList();
+            .Where(
+                member => member.AttributeProvider is FieldInfo field && !field.IsDefined(typeof(JsonIncludeAttribute)))
+            .ToList();
         if (fields.Count < type.Properties.Count)
         {
             fields.ForEach(field => type.Properties.Remove(field));

@@ -3,12 +3,12 @@ using System.Buffers;
 namespace Milena.Client;
 
 /// <summary>
-/// A serde that needs more than a value or its bytes: the topic or the headers of the record, or something that has to be fetched
-/// first, such as a schema.
+/// A serde that needs more than a value or its bytes: the topic or the headers of the record, or something that has to
+/// be fetched first, such as a schema.
 /// </summary>
 /// <remarks>
-/// Producers and consumers await the preparation before they write or read. If nothing needs to be fetched, it should return a
-/// completed task at no cost.
+/// Producers and consumers await the preparation before they write or read. If nothing needs to be fetched, it should
+/// return a completed task at no cost.
 /// </remarks>
 public interface IRecordSerde<T> : ISerde<T>
 {
@@ -23,11 +23,15 @@ public interface IRecordSerde<T> : ISerde<T>
     /// Fetches what reading these bytes needs. Bytes that cannot be read at all are left to
     /// <see cref="Read(ReadOnlySpan{byte}, RecordPart)"/>, which refuses them.
     /// </summary>
-    /// <exception cref="Exception">The consumer's caller gets it, and the next call begins with the same record again.</exception>
+    /// <exception cref="Exception">
+    /// The consumer's caller gets it, and the next call begins with the same record again.
+    /// </exception>
     ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default);
 
     /// <summary>Makes a value of its bytes, which are valid only during the call.</summary>
-    /// <exception cref="FormatException">The bytes are not a value of this type. Other exception types are allowed too.</exception>
+    /// <exception cref="FormatException">
+    /// The bytes are not a value of this type. Other exception types are allowed too.
+    /// </exception>
     T Read(ReadOnlySpan<byte> bytes, RecordPart part);
 
     void ISerde<T>.Write(T value, IBufferWriter<byte> destination) => throw CreateRecordRequiredError();
@@ -111,7 +115,8 @@ internal static class Preparation
     {
         try
         {
-            // Do not cancel the preparation: if the caller cancels its wait, its next call can use what was fetched meanwhile.
+            // Do not cancel the preparation: if the caller cancels its wait, its next call can use what was fetched
+            // meanwhile.
             return AsTaskUnlessCompleted(serde.PrepareToReadAsync(bytes, part, CancellationToken.None));
         }
         catch (Exception e)

@@ -4,10 +4,12 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>The Java client's settings that this client also has, each with the function that applies its text to the options.</summary>
+/// <summary>
+/// The Java client's settings that this client also has, each with the function that applies its text to the options.
+/// </summary>
 /// <remarks>
-/// Apply them in the order of their table, because some depend on earlier ones. A wrong text is a <see cref="FormatException"/> or an
-/// <see cref="OverflowException"/>.
+/// Apply them in the order of their table, because some depend on earlier ones. A wrong text is a
+/// <see cref="FormatException"/> or an <see cref="OverflowException"/>.
 /// </remarks>
 internal static class KafkaSettings
 {
@@ -30,10 +32,15 @@ internal static class KafkaSettings
         ["acks"] = ApplyAcks,
         ["enable.idempotence"] = (options, text) => options with { Idempotent = bool.Parse(text) },
         ["max.in.flight.requests.per.connection"] = (options, text) =>
-            options with { MaxInFlight = ParseInt(text), Idempotent = options.Idempotent && ParseInt(text) <= MaxIdempotentInFlight },
+            options with
+            {
+                MaxInFlight = ParseInt(text),
+                Idempotent = options.Idempotent && ParseInt(text) <= MaxIdempotentInFlight,
+            },
         ["linger.ms"] = (options, text) => options with { Linger = ParseDuration(text) },
         ["batch.size"] = (options, text) => options with { BatchBytes = ParseInt(text) },
-        ["buffer.memory"] = (options, text) => options with { BufferBytes = long.Parse(text, CultureInfo.InvariantCulture) },
+        ["buffer.memory"] = (options, text) =>
+            options with { BufferBytes = long.Parse(text, CultureInfo.InvariantCulture) },
         ["max.request.size"] = (options, text) => options with { MaxRequestBytes = ParseInt(text) },
         ["delivery.timeout.ms"] = (options, text) => options with { DeliveryTimeout = ParseDuration(text) },
         ["transaction.timeout.ms"] = (options, text) => options with { TransactionTimeout = ParseDuration(text) },
@@ -50,7 +57,10 @@ internal static class KafkaSettings
         ["group.id"] = (options, _) => options,
         ["auto.offset.reset"] = (options, text) => options with { OffsetReset = ParseOffsetReset(text) },
         ["isolation.level"] = (options, text) =>
-            options with { ReadCommitted = ParseChoice(text, "read_uncommitted", "read_committed") == "read_committed" },
+            options with
+            {
+                ReadCommitted = ParseChoice(text, "read_uncommitted", "read_committed") == "read_committed",
+            },
         ["group.protocol"] = (options, text) => options with { GroupProtocol = ParseEnum<GroupProtocol>(text) },
         ["partition.assignment.strategy"] = (options, text) =>
             options with { Assignors = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ParseAssignor)] },
@@ -87,9 +97,12 @@ internal static class KafkaSettings
     private static ProducerOptions ApplyIgnoreKeys(ProducerOptions options, string text) =>
         bool.Parse(text) ? options with { Partitioner = Partitioners.Random } : options;
 
-    private static int ParseInt(string text) => int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+    private static int ParseInt(string text) =>
+        int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
-    /// <summary>Configurations write Java's largest <c>long</c> for "never". It is cut to 24 days, which timers can count.</summary>
+    /// <summary>
+    /// Configurations write Java's largest <c>long</c> for "never". It is cut to 24 days, which timers can count.
+    /// </summary>
     private static TimeSpan ParseDuration(string text)
     {
         var ms = long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);

@@ -8,7 +8,8 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>
-/// A client of a Milena cluster, or of any other that speaks Kafka's protocol. Safe for any number of threads; make one for an application.
+/// A client of a Milena cluster, or of any other that speaks Kafka's protocol. Safe for any number of threads; make one
+/// for an application.
 /// </summary>
 public sealed class MilenaClient : IAsyncDisposable
 {
@@ -25,19 +26,25 @@ public sealed class MilenaClient : IAsyncDisposable
         _producer = new Lazy<Producer>(() => new Producer(cluster, cluster.Options.Producer));
     }
 
-    /// <summary>What <see cref="SendAsync{TKey, TValue}(string, TKey, TValue, CancellationToken)"/> sends with.</summary>
+    /// <summary>
+    /// What <see cref="SendAsync{TKey, TValue}(string, TKey, TValue, CancellationToken)"/> sends with.
+    /// </summary>
     public Producer Producer => _producer.Value;
 
     /// <summary>Administers the cluster: topics, settings, groups, brokers.</summary>
     public AdminClient Admin { get; }
 
-    /// <summary>Reads the records of one key, and appends to a key if its version is the expected one. For topics with a key index.</summary>
+    /// <summary>
+    /// Reads the records of one key, and appends to a key if its version is the expected one. For topics with a key
+    /// index.
+    /// </summary>
     public KeyClient Keys { get; }
 
     /// <summary>Makes a client. Nothing is connected before the first call.</summary>
     /// <param name="addresses">
-    /// One or more brokers of the cluster, separated by commas: <c>host:port</c> for any Kafka-compatible cluster, whose port is 9092 where it is
-    /// left out, or <c>akka.tcp://milena@host:4053</c> for nodes of Milena over Akka remoting.
+    /// One or more brokers of the cluster, separated by commas: <c>host:port</c> for any Kafka-compatible cluster,
+    /// whose port is 9092 where it is left out, or <c>akka.tcp://milena@host:4053</c> for nodes of Milena over Akka
+    /// remoting.
     /// </param>
     /// <exception cref="FormatException">An address cannot be read, or they are of both kinds.</exception>
     public static MilenaClient Connect(string addresses, ClientOptions? options = null)
@@ -58,16 +65,20 @@ public sealed class MilenaClient : IAsyncDisposable
 
         if (!akkaAddresses.TrueForAll(address => address.System == akkaAddresses[0].System))
         {
-            throw new FormatException($"'{addresses}' names actor systems of different names. The nodes of one cluster have the same.");
+            throw new FormatException(
+                $"'{addresses}' names actor systems of different names. The nodes of one cluster have the same.");
         }
 
         var transport = new RemotingTransport(akkaAddresses[0].System);
-        var brokers = akkaAddresses.Select((address, index) => CreateBootstrapBroker(index, address.Host, address.Port));
+        var brokers = akkaAddresses.Select(
+            (address, index) => CreateBootstrapBroker(index, address.Host, address.Port));
         return new MilenaClient(new ClusterLink(transport, [.. brokers], options ?? new ClientOptions()));
     }
 
     /// <summary>Creates a client with a transport of the caller's choice. The client disposes the transport.</summary>
-    /// <remarks>A trimmed application that uses only this overload, with a <see cref="TcpTransport"/>, does not include Akka.</remarks>
+    /// <remarks>
+    /// A trimmed application that uses only this overload, with a <see cref="TcpTransport"/>, does not include Akka.
+    /// </remarks>
     /// <param name="addresses">One or more brokers of the cluster, <c>host:port</c> separated by commas.</param>
     /// <exception cref="FormatException">An address cannot be read.</exception>
     public static MilenaClient Connect(ITransport transport, string addresses, ClientOptions? options = null)
@@ -86,7 +97,10 @@ public sealed class MilenaClient : IAsyncDisposable
     public static MilenaClient Connect(ICarrier carrier, string addresses, ClientOptions? options = null) =>
         Connect(transport: carrier, addresses, options);
 
-    /// <summary>Sends one record, its key and value in the formats of <see cref="Serdes"/> or <see cref="ClientOptions.DefaultSerdes"/>.</summary>
+    /// <summary>
+    /// Sends one record, its key and value in the formats of <see cref="Serdes"/> or
+    /// <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </summary>
     /// <returns>Completes when the record is acknowledged.</returns>
     /// <exception cref="ClientException">The cluster refused the record, or did not respond in time.</exception>
     public ValueTask<RecordPosition> SendAsync<TKey, TValue>(
@@ -97,15 +111,17 @@ public sealed class MilenaClient : IAsyncDisposable
         int? partition = null,
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
-        Producer.SendAsync(topic, key, value, SerdeOf<TKey>(), SerdeOf<TValue>(), headers, partition, timestamp, cancellation);
+        Producer.SendAsync(
+            topic, key, value, SerdeOf<TKey>(), SerdeOf<TValue>(), headers, partition, timestamp, cancellation);
 
     /// <inheritdoc cref="SendAsync{TKey, TValue}(string, TKey, TValue, IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/>
-    public ValueTask<RecordPosition> SendAsync<TKey, TValue>(string topic, TKey? key, TValue? value, CancellationToken cancellation) =>
+    public ValueTask<RecordPosition> SendAsync<TKey, TValue>(
+        string topic, TKey? key, TValue? value, CancellationToken cancellation) =>
         SendAsync(topic, key, value, null, null, null, cancellation);
 
     /// <summary>
-    /// Sends one record without waiting until it is acknowledged; <see cref="Producer.FlushAsync"/> reports whether all were. For
-    /// many records in a row.
+    /// Sends one record without waiting until it is acknowledged; <see cref="Producer.FlushAsync"/> reports whether all
+    /// were. For many records in a row.
     /// </summary>
     /// <returns>Completes when there is space for the record.</returns>
     public ValueTask PostAsync<TKey, TValue>(
@@ -116,7 +132,8 @@ public sealed class MilenaClient : IAsyncDisposable
         int? partition = null,
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
-        Producer.PostAsync(topic, key, value, SerdeOf<TKey>(), SerdeOf<TValue>(), headers, partition, timestamp, cancellation);
+        Producer.PostAsync(
+            topic, key, value, SerdeOf<TKey>(), SerdeOf<TValue>(), headers, partition, timestamp, cancellation);
 
     /// <inheritdoc cref="PostAsync{TKey, TValue}(string, TKey, TValue, IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/>
     public ValueTask PostAsync<TKey, TValue>(string topic, TKey? key, TValue? value, CancellationToken cancellation) =>
@@ -124,7 +141,9 @@ public sealed class MilenaClient : IAsyncDisposable
 
     /// <summary>Sends one record, its value in a format of the caller's choice.</summary>
     /// <param name="values">Writes the value.</param>
-    /// <param name="keys">Writes the key. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="keys">
+    /// Writes the key. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </param>
     /// <returns>Completes when the record is acknowledged.</returns>
     /// <exception cref="ClientException">The cluster refused the record, or did not respond in time.</exception>
     [OverloadResolutionPriority(-1)]
@@ -138,11 +157,16 @@ public sealed class MilenaClient : IAsyncDisposable
         int? partition = null,
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
-        Producer.SendAsync(topic, key, value, keys ?? SerdeOf<TKey>(), values, headers, partition, timestamp, cancellation);
+        Producer.SendAsync(
+            topic, key, value, keys ?? SerdeOf<TKey>(), values, headers, partition, timestamp, cancellation);
 
-    /// <summary>Sends one record without waiting until it is acknowledged, its value in a format of the caller's choice.</summary>
+    /// <summary>
+    /// Sends one record without waiting until it is acknowledged, its value in a format of the caller's choice.
+    /// </summary>
     /// <param name="values">Writes the value.</param>
-    /// <param name="keys">Writes the key. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="keys">
+    /// Writes the key. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </param>
     /// <returns>Completes when there is space for the record.</returns>
     [OverloadResolutionPriority(-1)]
     public ValueTask PostAsync<TKey, TValue>(
@@ -155,7 +179,8 @@ public sealed class MilenaClient : IAsyncDisposable
         int? partition = null,
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
-        Producer.PostAsync(topic, key, value, keys ?? SerdeOf<TKey>(), values, headers, partition, timestamp, cancellation);
+        Producer.PostAsync(
+            topic, key, value, keys ?? SerdeOf<TKey>(), values, headers, partition, timestamp, cancellation);
 
     /// <inheritdoc cref="Producer.ScheduleAsync"/>
     public ValueTask<RecordPosition> ScheduleAsync<TKey, TValue>(
@@ -166,55 +191,89 @@ public sealed class MilenaClient : IAsyncDisposable
         string? id = null,
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
         CancellationToken cancellation = default) =>
-        Producer.ScheduleAsync(topic, key, value, SerdeOf<TKey>(), SerdeOf<TValue>(), deliverAt, id, headers, cancellation);
+        Producer.ScheduleAsync(
+            topic, key, value, SerdeOf<TKey>(), SerdeOf<TValue>(), deliverAt, id, headers, cancellation);
 
     /// <inheritdoc cref="Producer.CancelScheduleAsync"/>
-    public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(string topic, TKey key, CancellationToken cancellation = default) =>
+    public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(
+        string topic, TKey key, CancellationToken cancellation = default) =>
         Producer.CancelScheduleAsync(topic, key, SerdeOf<TKey>(), cancellation);
 
     /// <inheritdoc cref="Producer.CancelScheduleByIdAsync"/>
-    public ValueTask<RecordPosition> CancelScheduleByIdAsync(string topic, string id, CancellationToken cancellation = default) =>
+    public ValueTask<RecordPosition> CancelScheduleByIdAsync(
+        string topic, string id, CancellationToken cancellation = default) =>
         Producer.CancelScheduleByIdAsync(topic, id, cancellation);
 
     /// <summary>Another producer, with a buffer and options of its own. To be disposed before this client.</summary>
     public Producer CreateProducer(ProducerOptions options) => new(_cluster, options);
 
-    /// <summary>Reads a topic as a member of a group. The group divides the partitions among its members, and stores the committed offsets.</summary>
+    /// <summary>
+    /// Reads a topic as a member of a group. The group divides the partitions among its members, and stores the
+    /// committed offsets.
+    /// </summary>
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
         string topic, string group, CancellationToken cancellation = default) =>
         ConsumeAsync(topic, group, SerdeOf<TValue>(), SerdeOf<TKey>(), cancellation);
 
     /// <summary>Reads a topic as a member of a group, with the values in a format of the caller's choice.</summary>
     /// <param name="values">Reads the values.</param>
-    /// <param name="keys">Reads the keys. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="keys">
+    /// Reads the keys. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </param>
     [OverloadResolutionPriority(-1)]
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
-        string topic, string group, ISerde<TValue> values, ISerde<TKey>? keys = null, CancellationToken cancellation = default) =>
+        string topic,
+        string group,
+        ISerde<TValue> values,
+        ISerde<TKey>? keys = null,
+        CancellationToken cancellation = default) =>
         ConsumeAsync(topic, group, new ConsumerOptions(), values, keys, onUnreadable: null, cancellation);
 
-    /// <summary>Reads a topic as a member of a group, and continues behind records whose key or value cannot be read.</summary>
+    /// <summary>
+    /// Reads a topic as a member of a group, and continues behind records whose key or value cannot be read.
+    /// </summary>
     /// <param name="onUnreadable">
-    /// Is called for such a record; the exception has the bytes. When it returns, the record counts as processed. When it throws, reading ends.
+    /// Is called for such a record; the exception has the bytes. When it returns, the record counts as processed. When
+    /// it throws, reading ends.
     /// </param>
-    /// <param name="values">Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="values">
+    /// Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </param>
     /// <param name="keys">As <paramref name="values"/>.</param>
     /// <exception cref="UnreadableRecordException">A batch is damaged.</exception>
     [OverloadResolutionPriority(-2)]
     public IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
-        string topic, string group, Func<UnreadableRecordException, Task> onUnreadable, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
+        string topic,
+        string group,
+        Func<UnreadableRecordException, Task> onUnreadable,
+        ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null,
         CancellationToken cancellation = default) =>
         ConsumeAsync(topic, group, new ConsumerOptions(), values, keys, onUnreadable, cancellation);
 
     /// <summary>Reads a topic as a member of a group, with options of the caller's choice.</summary>
-    /// <param name="options">With an <see cref="ConsumerOptions.AutoCommitInterval"/> of zero, no offset is ever committed.</param>
-    /// <param name="values">Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
+    /// <param name="options">
+    /// With an <see cref="ConsumerOptions.AutoCommitInterval"/> of zero, no offset is ever committed.
+    /// </param>
+    /// <param name="values">
+    /// Reads the values. Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+    /// </param>
     /// <param name="keys">As <paramref name="values"/>.</param>
-    /// <param name="onUnreadable">Is called for a record that cannot be read, which then counts as processed. Null ends the reading there.</param>
-    /// <exception cref="UnreadableRecordException">A batch is damaged, or a record cannot be read and no function takes it.</exception>
+    /// <param name="onUnreadable">
+    /// Is called for a record that cannot be read, which then counts as processed. Null ends the reading there.
+    /// </param>
+    /// <exception cref="UnreadableRecordException">
+    /// A batch is damaged, or a record cannot be read and no function takes it.
+    /// </exception>
     [OverloadResolutionPriority(-3)]
     public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ConsumeAsync<TKey, TValue>(
-        string topic, string group, ConsumerOptions options, ISerde<TValue>? values = null, ISerde<TKey>? keys = null,
-        Func<UnreadableRecordException, Task>? onUnreadable = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+        string topic,
+        string group,
+        ConsumerOptions options,
+        ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null,
+        Func<UnreadableRecordException, Task>? onUnreadable = null,
+        [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         await using var consumer = CreateConsumer([topic], group, options, keys, values);
         while (true)
@@ -232,7 +291,8 @@ public sealed class MilenaClient : IAsyncDisposable
             {
                 if (onUnreadable is null)
                 {
-                    throw e.WithAdvice("The group stops at this record each time. To skip such records, give ConsumeAsync an onUnreadable function.");
+                    throw e.WithAdvice(
+                        "The group stops at this record each time. To skip such records, give ConsumeAsync an onUnreadable function.");
                 }
 
                 await onUnreadable(e).ConfigureAwait(false);
@@ -243,12 +303,18 @@ public sealed class MilenaClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates a consumer that subscribes to some topics, with the full API: seeking, manual commits, pausing.</summary>
+    /// <summary>
+    /// Creates a consumer that subscribes to some topics, with the full API: seeking, manual commits, pausing.
+    /// </summary>
     /// <param name="group">Null reads all partitions of the topics, and nothing is committed.</param>
     /// <param name="keys">Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
     /// <param name="values">As <paramref name="keys"/>.</param>
     public Consumer<TKey, TValue> CreateConsumer<TKey, TValue>(
-        IReadOnlyCollection<string> topics, string? group, ConsumerOptions? options = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
+        IReadOnlyCollection<string> topics,
+        string? group,
+        ConsumerOptions? options = null,
+        ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null)
     {
         var consumer = CreateConsumer(group, options, keys, values);
         consumer.Subscribe(topics);
@@ -256,24 +322,35 @@ public sealed class MilenaClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates a consumer that reads nothing yet. Subscribe it, for example with a pattern or callbacks, or assign partitions to it.
+    /// Creates a consumer that reads nothing yet. Subscribe it, for example with a pattern or callbacks, or assign
+    /// partitions to it.
     /// </summary>
     public Consumer<TKey, TValue> CreateConsumer<TKey, TValue>(
-        string? group = null, ConsumerOptions? options = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null) =>
+        string? group = null,
+        ConsumerOptions? options = null,
+        ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null) =>
         new(_cluster, group, options ?? new ConsumerOptions(), keys ?? SerdeOf<TKey>(), values ?? SerdeOf<TValue>());
 
     /// <summary>
-    /// A consumer in a share group (KIP-932), whose members share the records of all partitions, one by one. It needs Milena, or
-    /// Apache Kafka from 4.2 on.
+    /// A consumer in a share group (KIP-932), whose members share the records of all partitions, one by one. It needs
+    /// Milena, or Apache Kafka from 4.2 on.
     /// </summary>
     /// <param name="keys">Null for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.</param>
     /// <param name="values">As <paramref name="keys"/>.</param>
     public ShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
-        IReadOnlyCollection<string> topics, string group, ShareConsumerOptions? options = null, ISerde<TKey>? keys = null,
+        IReadOnlyCollection<string> topics,
+        string group,
+        ShareConsumerOptions? options = null,
+        ISerde<TKey>? keys = null,
         ISerde<TValue>? values = null)
     {
         var consumer = new ShareConsumer<TKey, TValue>(
-            _cluster, group, options ?? new ShareConsumerOptions(), keys ?? SerdeOf<TKey>(), values ?? SerdeOf<TValue>());
+            _cluster,
+            group,
+            options ?? new ShareConsumerOptions(),
+            keys ?? SerdeOf<TKey>(),
+            values ?? SerdeOf<TValue>());
         consumer.Subscribe(topics);
         return consumer;
     }
@@ -290,10 +367,15 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <exception cref="NotSupportedException">The type has no built-in serde, and the options give none.</exception>
     internal ISerde<T> SerdeOf<T>() => Serdes.For<T>(Options.DefaultSerdes);
 
-    /// <summary>Another client of the same cluster, with the same login and other options. To be disposed before this client.</summary>
+    /// <summary>
+    /// Another client of the same cluster, with the same login and other options. To be disposed before this client.
+    /// </summary>
     internal MilenaClient With(ClientOptions options) => new(_cluster.WithOptions(options));
 
-    /// <summary>Closes all connections at once. Buffered records fail, so that <see cref="DisposeAsync"/> does not wait for them.</summary>
+    /// <summary>
+    /// Closes all connections at once. Buffered records fail, so that <see cref="DisposeAsync"/> does not wait for
+    /// them.
+    /// </summary>
     internal Task AbortAsync() => _cluster.DisposeAsync().AsTask();
 
     /// <summary>Sends the buffered records, and closes all connections. Dispose consumers first.</summary>
@@ -307,7 +389,8 @@ public sealed class MilenaClient : IAsyncDisposable
         await _cluster.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static string[] SplitAddresses(string addresses) => addresses.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitAddresses(string addresses) =>
+        addresses.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     private static BrokerView ParseBootstrapBroker(string address, int index)
     {
@@ -323,7 +406,8 @@ public sealed class MilenaClient : IAsyncDisposable
         host = host.Trim('[', ']');
         if (host.Length == 0 || !host.All(IsHostCharacter) || !isPortValid)
         {
-            throw new FormatException($"'{address}' is no address of a broker, such as localhost:9092. Several have commas in between.");
+            throw new FormatException(
+                $"'{address}' is no address of a broker, such as localhost:9092. Several have commas in between.");
         }
 
         return CreateBootstrapBroker(index, host, port);
@@ -346,8 +430,9 @@ public sealed class MilenaClient : IAsyncDisposable
     private static BrokerView CreateBootstrapBroker(int index, string host, int port) => new(-1 - index, host, port);
 
     /// <summary>
-    /// Whether a character is valid in a host name or IP address. Without this check, a URL or a wrong separator would be retried as a host name
-    /// until the call timeout.
+    /// Whether a character is valid in a host name or IP address. Without this check, a URL or a wrong separator would
+    /// be retried as a host name until the call timeout.
     /// </summary>
-    private static bool IsHostCharacter(char character) => char.IsLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '%';
+    private static bool IsHostCharacter(char character) =>
+        char.IsLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '%';
 }

@@ -8,14 +8,18 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Milena.Client;
 
-/// <summary>Serializes and deserializes keys or values of one type. It is never called for null. Must be thread-safe.</summary>
+/// <summary>
+/// Serializes and deserializes keys or values of one type. It is never called for null. Must be thread-safe.
+/// </summary>
 public interface ISerde<T>
 {
     /// <summary>Appends the value's bytes.</summary>
     void Write(T value, IBufferWriter<byte> destination);
 
     /// <summary>Makes a value of its bytes, which are valid only during the call.</summary>
-    /// <exception cref="FormatException">The bytes are not a value of this type. Other exception types are allowed too.</exception>
+    /// <exception cref="FormatException">
+    /// The bytes are not a value of this type. Other exception types are allowed too.
+    /// </exception>
     T Read(ReadOnlySpan<byte> bytes);
 }
 
@@ -27,27 +31,39 @@ public interface ISerdeSource
     ISerde<T> For<T>();
 }
 
-/// <summary>The formats of the Java client's serializers for plain types: text in UTF-8, numbers big-endian, a UUID as text.</summary>
+/// <summary>
+/// The formats of the Java client's serializers for plain types: text in UTF-8, numbers big-endian, a UUID as text.
+/// </summary>
 public static class Serdes
 {
-    private const string NeedsReflection = "System.Text.Json reflects on the type, unless the options have a source-generated resolver.";
+    private const string NeedsReflection =
+        "System.Text.Json reflects on the type, unless the options have a source-generated resolver.";
 
     private static readonly Dictionary<Type, object> BuiltInSerdes = new()
     {
-        [typeof(string)] = new Serde<string>(static (value, to) => Encoding.UTF8.GetBytes(value, to), Encoding.UTF8.GetString),
+        [typeof(string)] = new Serde<string>(
+            static (value, to) => Encoding.UTF8.GetBytes(value, to), Encoding.UTF8.GetString),
         [typeof(byte[])] = new Serde<byte[]>(static (value, to) => to.Write(value), static bytes => bytes.ToArray()),
-        [typeof(ReadOnlyMemory<byte>)] = new Serde<ReadOnlyMemory<byte>>(static (value, to) => to.Write(value.Span), static bytes => bytes.ToArray()),
+        [typeof(ReadOnlyMemory<byte>)] = new Serde<ReadOnlyMemory<byte>>(
+            static (value, to) => to.Write(value.Span), static bytes => bytes.ToArray()),
         [typeof(bool)] = new Serde<bool>(
-            static (value, to) => WriteBigEndian(value ? (byte)1 : (byte)0, to), static bytes => RequireLength(bytes, 1)[0] != 0),
-        [typeof(short)] = new Serde<short>(WriteBigEndian, static bytes => BinaryPrimitives.ReadInt16BigEndian(RequireLength(bytes, sizeof(short)))),
-        [typeof(int)] = new Serde<int>(WriteBigEndian, static bytes => BinaryPrimitives.ReadInt32BigEndian(RequireLength(bytes, sizeof(int)))),
-        [typeof(long)] = new Serde<long>(WriteBigEndian, static bytes => BinaryPrimitives.ReadInt64BigEndian(RequireLength(bytes, sizeof(long)))),
-        [typeof(float)] = new Serde<float>(static (value, to) => WriteBigEndian(BitConverter.SingleToInt32Bits(value), to),
+            static (value, to) => WriteBigEndian(value ? (byte)1 : (byte)0, to),
+            static bytes => RequireLength(bytes, 1)[0] != 0),
+        [typeof(short)] = new Serde<short>(
+            WriteBigEndian, static bytes => BinaryPrimitives.ReadInt16BigEndian(RequireLength(bytes, sizeof(short)))),
+        [typeof(int)] = new Serde<int>(
+            WriteBigEndian, static bytes => BinaryPrimitives.ReadInt32BigEndian(RequireLength(bytes, sizeof(int)))),
+        [typeof(long)] = new Serde<long>(
+            WriteBigEndian, static bytes => BinaryPrimitives.ReadInt64BigEndian(RequireLength(bytes, sizeof(long)))),
+        [typeof(float)] = new Serde<float>(
+            static (value, to) => WriteBigEndian(BitConverter.SingleToInt32Bits(value), to),
             static bytes => BinaryPrimitives.ReadSingleBigEndian(RequireLength(bytes, sizeof(float)))),
-        [typeof(double)] = new Serde<double>(static (value, to) => WriteBigEndian(BitConverter.DoubleToInt64Bits(value), to),
+        [typeof(double)] = new Serde<double>(
+            static (value, to) => WriteBigEndian(BitConverter.DoubleToInt64Bits(value), to),
             static bytes => BinaryPrimitives.ReadDoubleBigEndian(RequireLength(bytes, sizeof(double)))),
         [typeof(Guid)] = new Serde<Guid>(
-            static (value, to) => Encoding.ASCII.GetBytes(value.ToString(), to), static bytes => Guid.Parse(Encoding.ASCII.GetString(bytes))),
+            static (value, to) => Encoding.ASCII.GetBytes(value.ToString(), to),
+            static bytes => Guid.Parse(Encoding.ASCII.GetString(bytes))),
     };
 
     private delegate T ReadFunc<T>(ReadOnlySpan<byte> bytes);
@@ -59,8 +75,12 @@ public static class Serdes
             $"Keys and values of the type {typeof(T)} need an ISerde, such as Serdes.Json<T>(). "
                 + $"Built in are {string.Join(", ", BuiltInSerdes.Keys.Select(type => type.Name))}.");
 
-    /// <summary>Plain JSON in UTF-8, without a schema or a registry. Reading other bytes throws a <see cref="JsonException"/>.</summary>
-    /// <param name="options">Null for the default of Milena.Streams: <see cref="JsonSerializerOptions.Web"/>, and tuples with their items.</param>
+    /// <summary>
+    /// Plain JSON in UTF-8, without a schema or a registry. Reading other bytes throws a <see cref="JsonException"/>.
+    /// </summary>
+    /// <param name="options">
+    /// Null for the default of Milena.Streams: <see cref="JsonSerializerOptions.Web"/>, and tuples with their items.
+    /// </param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public static ISerde<T> Json<T>(JsonSerializerOptions? options = null) => Json(options).For<T>();
@@ -76,7 +96,10 @@ public static class Serdes
         return new JsonSource(options);
     }
 
-    /// <summary>The built-in serde, or else the source's. <c>int?</c> gets neither, because its bytes would differ from an int's.</summary>
+    /// <summary>
+    /// The built-in serde, or else the source's. <c>int?</c> gets neither, because its bytes would differ from an
+    /// int's.
+    /// </summary>
     internal static ISerde<T> For<T>(ISerdeSource? others)
     {
         if (others is null)
@@ -88,8 +111,13 @@ public static class Serdes
         return BuiltInSerdes.ContainsKey(type) ? For<T>() : others.For<T>();
     }
 
-    /// <summary>Reads a key or value as consumers do, with whatever has to be fetched before. For code that got its bytes in another way.</summary>
-    /// <exception cref="FormatException">The bytes are not a value of this type. The serde may also throw other exception types.</exception>
+    /// <summary>
+    /// Reads a key or value as consumers do, with whatever has to be fetched before. For code that got its bytes in
+    /// another way.
+    /// </summary>
+    /// <exception cref="FormatException">
+    /// The bytes are not a value of this type. The serde may also throw other exception types.
+    /// </exception>
     public static ValueTask<T> ReadAsync<T>(
         this ISerde<T> serde, ReadOnlyMemory<byte> bytes, RecordPart part, CancellationToken cancellation = default)
     {
@@ -138,10 +166,12 @@ public static class Serdes
 
     private sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T>
     {
-        public void Write(T value, IBufferWriter<byte> destination) => destination.Write(JsonSerializer.SerializeToUtf8Bytes(value, type));
+        public void Write(T value, IBufferWriter<byte> destination) =>
+            destination.Write(JsonSerializer.SerializeToUtf8Bytes(value, type));
 
         public T Read(ReadOnlySpan<byte> bytes) =>
-            JsonSerializer.Deserialize(bytes, type) ?? throw new JsonException("The JSON is null, and a value was expected.");
+            JsonSerializer.Deserialize(bytes, type)
+            ?? throw new JsonException("The JSON is null, and a value was expected.");
     }
 
     private sealed class Serde<T>(Action<T, IBufferWriter<byte>> write, ReadFunc<T> read) : ISerde<T>

@@ -23,7 +23,8 @@ public sealed record ClusterAddress(string System, string Host, int Port)
         var hasHost = colon > at + 1;
         if (!hasSystemName || !hasHost || !TryParsePort(text.AsSpan(colon + 1).TrimEnd('/'), out var port))
         {
-            throw new FormatException($"'{text}' is no address of a node's Akka remoting, such as akka.tcp://milena@localhost:4053.");
+            throw new FormatException(
+                $"'{text}' is no address of a node's Akka remoting, such as akka.tcp://milena@localhost:4053.");
         }
 
         return new ClusterAddress(System: text[Scheme.Length..at], Host: text[(at + 1)..colon], port);

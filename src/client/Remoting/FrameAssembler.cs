@@ -5,10 +5,12 @@ using Milena.Wire;
 namespace Milena.Remoting;
 
 /// <summary>
-/// Splits incoming bytes into responses. Each goes into a pooled array that grows with the bytes that arrive, not with the announced length.
+/// Splits incoming bytes into responses. Each goes into a pooled array that grows with the bytes that arrive, not with
+/// the announced length.
 /// </summary>
 /// <param name="completed">
-/// Receives the pooled array and the length of a response without its length prefix. It must return the array to the pool.
+/// Receives the pooled array and the length of a response without its length prefix. It must return the array to the
+/// pool.
 /// </param>
 internal sealed class FrameAssembler(Action<byte[], int> completed)
 {

@@ -1,7 +1,8 @@
 namespace Milena.Remoting;
 
 /// <summary>
-/// The receiving side of one direction of a session. Checks that no piece is missing, and decides when to report the consumed bytes to the sender.
+/// The receiving side of one direction of a session. Checks that no piece is missing, and decides when to report the
+/// consumed bytes to the sender.
 /// </summary>
 public sealed class IncomingCredit(int window)
 {

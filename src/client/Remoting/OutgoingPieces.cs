@@ -1,6 +1,9 @@
 namespace Milena.Remoting;
 
-/// <summary>The sending side of one direction of a session. Collects bytes into pieces, and waits while the receiver's window is full.</summary>
+/// <summary>
+/// The sending side of one direction of a session. Collects bytes into pieces, and waits while the receiver's window is
+/// full.
+/// </summary>
 /// <remarks>One writer at a time; <see cref="Taken"/> and <see cref="End"/> may come from any thread.</remarks>
 /// <param name="send">Gives a piece to the transport. Must be quick.</param>
 /// <param name="window">How many unconsumed bytes the receiver allows.</param>

@@ -14,17 +14,20 @@ public sealed class RemotingCarrier : ICarrier
     private readonly RemotingTransport _transport;
 
     /// <inheritdoc cref="RemotingTransport(string, SessionSettings?)"/>
-    public RemotingCarrier(string systemName = DefaultSystemName, SessionSettings? settings = null) => _transport = new(systemName, settings);
+    public RemotingCarrier(string systemName = DefaultSystemName, SessionSettings? settings = null) =>
+        _transport = new(systemName, settings);
 
     /// <inheritdoc cref="RemotingTransport(ActorSystem, string, SessionSettings?)"/>
-    public RemotingCarrier(ActorSystem system, string systemName = DefaultSystemName, SessionSettings? settings = null) =>
+    public RemotingCarrier(
+        ActorSystem system, string systemName = DefaultSystemName, SessionSettings? settings = null) =>
         _transport = new(system, systemName, settings);
 
     /// <inheritdoc/>
     public bool AnswersInOrder => _transport.RespondsInOrder;
 
     /// <inheritdoc/>
-    public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         _transport.ConnectAsync(host, port, clientId, timeout, cancellation);
 
     /// <inheritdoc/>

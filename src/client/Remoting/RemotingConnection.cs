@@ -8,16 +8,18 @@ using Milena.Wire;
 namespace Milena.Remoting;
 
 /// <summary>
-/// A client's connection to one node over Akka remoting. Any number of requests may be in progress, and each is served when its response is ready.
+/// A client's connection to one node over Akka remoting. Any number of requests may be in progress, and each is served
+/// when its response is ready.
 /// </summary>
 /// <remarks>
-/// Its <see cref="SessionActor"/> transfers the bytes. A request that times out or is cancelled does not affect the others: its response is
-/// discarded when it arrives.
+/// Its <see cref="SessionActor"/> transfers the bytes. A request that times out or is cancelled does not affect the
+/// others: its response is discarded when it arrives.
 /// </remarks>
 internal sealed class RemotingConnection : IBrokerConnection
 {
     private readonly string? _clientId;
-    private readonly TaskCompletionSource<OutgoingPieces> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<OutgoingPieces> _opened =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _sendLock = new(1, 1);
     private readonly ConcurrentDictionary<int, TaskCompletionSource<(byte[] Buffer, int Length)>> _pending = new();
     private readonly FrameAssembler _responses;
@@ -27,7 +29,8 @@ internal sealed class RemotingConnection : IBrokerConnection
     private Exception? _closeReason;
     private int _correlationId;
 
-    private RemotingConnection(ActorSystem system, IReadOnlyList<Address> candidates, string? clientId, SessionSettings settings)
+    private RemotingConnection(
+        ActorSystem system, IReadOnlyList<Address> candidates, string? clientId, SessionSettings settings)
     {
         _clientId = clientId;
         _responses = new FrameAssembler(CompletePendingRequest);
@@ -37,12 +40,17 @@ internal sealed class RemotingConnection : IBrokerConnection
     public bool IsClosed => Volatile.Read(ref _closeReason) is not null;
 
     /// <param name="candidates">
-    /// The possible addresses of one node. Only its configured address works, because Akka drops messages that are sent to any other name.
+    /// The possible addresses of one node. Only its configured address works, because Akka drops messages that are sent
+    /// to any other name.
     /// </param>
     /// <exception cref="IOException">No gateway is reached there.</exception>
     /// <exception cref="TimeoutException">No response came in time.</exception>
     public static async Task<RemotingConnection> OpenAsync(
-        ActorSystem system, IReadOnlyList<Address> candidates, string? clientId, SessionSettings settings, TimeSpan timeout,
+        ActorSystem system,
+        IReadOnlyList<Address> candidates,
+        string? clientId,
+        SessionSettings settings,
+        TimeSpan timeout,
         CancellationToken cancellation)
     {
         var connection = new RemotingConnection(system, candidates, clientId, settings);
@@ -50,7 +58,11 @@ internal sealed class RemotingConnection : IBrokerConnection
         {
             await connection._opened.Task.WaitAsync(timeout, cancellation).ConfigureAwait(false);
             using var response = await connection.RequestWithTimeoutAsync<ApiVersionsResponse>(
-                ApiKey.ApiVersions, BrokerVersions.RequestVersion, BrokerVersions.Request(), timeout, cancellation).ConfigureAwait(false);
+                ApiKey.ApiVersions,
+                BrokerVersions.RequestVersion,
+                BrokerVersions.Request(),
+                timeout,
+                cancellation).ConfigureAwait(false);
             connection._versions = BrokerVersions.Of(response.Message);
             return connection;
         }
@@ -78,12 +90,15 @@ internal sealed class RemotingConnection : IBrokerConnection
     }
 
     /// <inheritdoc/>
-    public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
-        where T : IResponseMessage => await RequestWithTimeoutAsync<T>(key, VersionOf(key), request, timeout, cancellation).ConfigureAwait(false);
+    public async Task<Answer<T>> AskAsync<T>(
+        ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        where T : IResponseMessage =>
+            await RequestWithTimeoutAsync<T>(key, VersionOf(key), request, timeout, cancellation).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public async Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
-        await SendFrameAsync(key, VersionOf(key), request, Interlocked.Increment(ref _correlationId), cancellation).ConfigureAwait(false);
+        await SendFrameAsync(key, VersionOf(key), request, Interlocked.Increment(ref _correlationId), cancellation)
+            .ConfigureAwait(false);
 
     /// <summary>Closes the connection; requests in progress fail.</summary>
     public ValueTask DisposeAsync()
@@ -126,7 +141,8 @@ internal sealed class RemotingConnection : IBrokerConnection
         FailPendingRequests(reason);
     }
 
-    private async Task<Answer<T>> RequestWithTimeoutAsync<T>(ApiKey key, short version, IRequestMessage request, TimeSpan timeout,
+    private async Task<Answer<T>> RequestWithTimeoutAsync<T>(
+        ApiKey key, short version, IRequestMessage request, TimeSpan timeout,
         CancellationToken cancellation)
         where T : IResponseMessage
     {
@@ -143,7 +159,10 @@ internal sealed class RemotingConnection : IBrokerConnection
             _pending.TryRemove(id, out _);
             // Observe a later failure of the abandoned exchange, so that it is not reported as an unobserved exception.
             _ = exchange.ContinueWith(
-                static late => _ = late.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+                static late => _ = late.Exception,
+                CancellationToken.None,
+                TaskContinuationOptions.OnlyOnFaulted,
+                TaskScheduler.Default);
             if (e is TimeoutException)
             {
                 throw new TimeoutException($"The node did not respond to {key} within {timeout}.");
@@ -168,7 +187,8 @@ internal sealed class RemotingConnection : IBrokerConnection
     private async Task<(byte[] Buffer, int Length)> ExchangeFramesAsync(
         ApiKey key, short version, IRequestMessage request, int id, CancellationToken cancellation)
     {
-        var pending = new TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var pending =
+            new TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously);
         _pending[id] = pending;
         try
         {
@@ -189,7 +209,8 @@ internal sealed class RemotingConnection : IBrokerConnection
         return await pending.Task.ConfigureAwait(false);
     }
 
-    private async Task SendFrameAsync(ApiKey key, short version, IRequestMessage request, int correlationId, CancellationToken cancellation)
+    private async Task SendFrameAsync(
+        ApiKey key, short version, IRequestMessage request, int correlationId, CancellationToken cancellation)
     {
         using var frame = Frames.Encode(key, version, correlationId, _clientId, request);
         var requests = await _opened.Task.ConfigureAwait(false);
@@ -223,7 +244,8 @@ internal sealed class RemotingConnection : IBrokerConnection
             if (_pending.TryRemove(id, out var pending))
             {
                 // Give each request its own exception, because throwing it writes a stack trace into it.
-                pending.TrySetException(new IOException($"The connection to the node is lost: {reason.Message}", reason));
+                pending.TrySetException(
+                    new IOException($"The connection to the node is lost: {reason.Message}", reason));
             }
         }
     }

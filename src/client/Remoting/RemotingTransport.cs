@@ -7,10 +7,12 @@ using Milena.Wire;
 namespace Milena.Remoting;
 
 /// <summary>
-/// Reaches the nodes of a Milena cluster over Akka remoting. All requests to a node share one connection, since responses come when they are ready.
+/// Reaches the nodes of a Milena cluster over Akka remoting. All requests to a node share one connection, since
+/// responses come when they are ready.
 /// </summary>
 /// <remarks>
-/// Nodes open their own connection to the client, so the client's address must be reachable from them: in the same network, without NAT.
+/// Nodes open their own connection to the client, so the client's address must be reachable from them: in the same
+/// network, without NAT.
 /// </remarks>
 public sealed class RemotingTransport : ITransport
 {
@@ -26,7 +28,9 @@ public sealed class RemotingTransport : ITransport
     private readonly Lock _lock = new();
     private bool _isDisposed;
 
-    /// <summary>Works with an actor system of its own, which is made with the first connection and ends with the transport.</summary>
+    /// <summary>
+    /// Works with an actor system of its own, which is made with the first connection and ends with the transport.
+    /// </summary>
     /// <param name="systemName">The name of the nodes' actor system.</param>
     public RemotingTransport(string systemName = DefaultSystemName, SessionSettings? settings = null)
     {
@@ -39,19 +43,22 @@ public sealed class RemotingTransport : ITransport
     /// <see cref="SessionSerializer.Settings"/>.
     /// </summary>
     /// <exception cref="ArgumentException">The actor system lacks one of them.</exception>
-    public RemotingTransport(ActorSystem system, string systemName = DefaultSystemName, SessionSettings? settings = null)
+    public RemotingTransport(
+        ActorSystem system, string systemName = DefaultSystemName, SessionSettings? settings = null)
         : this(systemName, settings)
     {
         if (system.Serialization.FindSerializerForType(typeof(Piece)) is not SessionSerializer)
         {
             throw new ArgumentException(
-                $"The configuration of the actor system lacks {nameof(SessionSerializer)}.{nameof(SessionSerializer.Settings)}.", nameof(system));
+                $"The configuration of the actor system lacks {nameof(SessionSerializer)}.{nameof(SessionSerializer.Settings)}.",
+                nameof(system));
         }
 
         if (((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope)
         {
             throw new ArgumentException(
-                "The actor system cannot be reached by others: its configuration needs akka.actor.provider = remote or cluster.", nameof(system));
+                "The actor system cannot be reached by others: its configuration needs akka.actor.provider = remote or cluster.",
+                nameof(system));
         }
 
         _applicationSystem = system;
@@ -61,7 +68,8 @@ public sealed class RemotingTransport : ITransport
     public bool RespondsInOrder => false;
 
     /// <inheritdoc/>
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         var addresses = await ResolveHostAsync(host, cancellation).ConfigureAwait(false);
         var system = _applicationSystem;
@@ -71,14 +79,16 @@ public sealed class RemotingTransport : ITransport
             system = await GetOrCreateSystemAsync(localAddress).WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
 
-        // A node responds only under the host name that it is configured with, which is rarely "localhost". So try loopback IP addresses first.
+        // A node responds only under the host name that it is configured with, which is rarely "localhost". So try
+        // loopback IP addresses first.
         var ipAddresses = addresses.Select(address => address.ToString());
         var names = IPAddress.IsLoopback(addresses[0]) ? ipAddresses.Append(host) : ipAddresses.Prepend(host);
         var candidates = names
             .Distinct(StringComparer.OrdinalIgnoreCase)
             .Select(name => new Address("akka.tcp", _systemName, name, port))
             .ToList();
-        return await RemotingConnection.OpenAsync(system, candidates, clientId, _settings, timeout, cancellation).ConfigureAwait(false);
+        return await RemotingConnection.OpenAsync(system, candidates, clientId, _settings, timeout, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Ends the transport's own actor system. Connections are disposed before.</summary>
@@ -101,7 +111,8 @@ public sealed class RemotingTransport : ITransport
             }
             catch (Exception e) when (e is IOException or TimeoutException)
             {
-                // The system never started, or finishes terminating in the background. It holds nothing that another system needs.
+                // The system never started, or finishes terminating in the background. It holds nothing that another
+                // system needs.
             }
         }
     }
@@ -110,7 +121,8 @@ public sealed class RemotingTransport : ITransport
     {
         try
         {
-            var addresses = await Dns.GetHostAddressesAsync(host, AddressFamily.InterNetwork, cancellation).ConfigureAwait(false);
+            var addresses =
+                await Dns.GetHostAddressesAsync(host, AddressFamily.InterNetwork, cancellation).ConfigureAwait(false);
             if (addresses.Length == 0)
             {
                 throw new IOException($"'{host}' has no IPv4 address, which Akka remoting needs.");
@@ -140,8 +152,8 @@ public sealed class RemotingTransport : ITransport
     }
 
     /// <summary>
-    /// The actor system for a local address, because nodes connect back to the address that a system was created with. There is
-    /// nearly always only one.
+    /// The actor system for a local address, because nodes connect back to the address that a system was created with.
+    /// There is nearly always only one.
     /// </summary>
     private Task<ActorSystem> GetOrCreateSystemAsync(IPAddress local)
     {
@@ -162,14 +174,17 @@ public sealed class RemotingTransport : ITransport
     {
         try
         {
-            return ActorSystem.Create("milena-client", ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.hostname = \"{local}\"")
-                .WithFallback(ConfigurationFactory.ParseString(ClientSettings))
-                .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings)));
+            return ActorSystem.Create(
+                "milena-client", ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.hostname = \"{local}\"")
+                    .WithFallback(ConfigurationFactory.ParseString(ClientSettings))
+                    .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings)));
         }
-        catch (Exception e) when (e is SocketException or Akka.Remote.Transport.InvalidAssociationException or ConfigurationException
-            || e.InnerException is SocketException)
+        catch (Exception e)
+            when (e is SocketException or Akka.Remote.Transport.InvalidAssociationException or ConfigurationException
+                || e.InnerException is SocketException)
         {
-            throw new IOException($"This machine accepts no connections on {local}, which nodes need to respond: {e.Message}", e);
+            throw new IOException(
+                $"This machine accepts no connections on {local}, which nodes need to respond: {e.Message}", e);
         }
     }
 

@@ -3,10 +3,12 @@ using Akka.Remote;
 
 namespace Milena.Remoting;
 
-/// <summary>The client's end of one session: finds the node's gateway, passes on what comes, and notices when the node is gone.</summary>
+/// <summary>
+/// The client's end of one session: finds the node's gateway, passes on what comes, and notices when the node is gone.
+/// </summary>
 /// <remarks>
-/// It watches the association and the node's heartbeats instead of using Akka's death watch. Death watch takes 10 s and then quarantines the other
-/// actor system, so a client that was paused in a debugger would have to be restarted.
+/// It watches the association and the node's heartbeats instead of using Akka's death watch. Death watch takes 10 s and
+/// then quarantines the other actor system, so a client that was paused in a debugger would have to be restarted.
 /// </remarks>
 internal sealed class SessionActor : ReceiveActor, IWithTimers
 {
@@ -55,7 +57,8 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
 
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
-    public static Props Props(RemotingConnection connection, IReadOnlyList<Address> candidates, SessionSettings settings) =>
+    public static Props Props(
+        RemotingConnection connection, IReadOnlyList<Address> candidates, SessionSettings settings) =>
         Akka.Actor.Props.Create(() => new SessionActor(connection, candidates, settings));
 
     protected override void PreStart()
@@ -66,7 +69,8 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         Timers.StartSingleTimer(OpenTimedOut.Instance, OpenTimedOut.Instance, _settings.OpenTimeout);
     }
 
-    protected override void PostStop() => _connection.End(new IOException("The client's actor for the connection has ended."));
+    protected override void PostStop() =>
+        _connection.End(new IOException("The client's actor for the connection has ended."));
 
     private void Opening()
     {
@@ -82,11 +86,16 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
             Become(() => Open(session, requests));
             _connection.OnSessionOpened(requests);
         });
-        Receive<SessionEnded>(ended => CloseConnection(new IOException($"{Sender.Path.Address} accepts no session: {ended.Reason}.")));
+        Receive<SessionEnded>(
+            ended => CloseConnection(new IOException($"{Sender.Path.Address} accepts no session: {ended.Reason}.")));
         // The node's actor system responds, but has no gateway actor.
         Receive<ActorIdentity>(identity => identity.Subject is null,
-            identity => MarkAddressFailed((Address)identity.MessageId, "it accepts no clients over Akka remoting now, or its version never does"));
-        Receive<AssociationErrorEvent>(error => MarkAddressFailed(error.RemoteAddress, error.Cause.InnerException?.Message ?? error.Cause.Message));
+            identity => MarkAddressFailed(
+                (Address)identity.MessageId,
+                "it accepts no clients over Akka remoting now, or its version never does"));
+        Receive<AssociationErrorEvent>(
+            error =>
+                MarkAddressFailed(error.RemoteAddress, error.Cause.InnerException?.Message ?? error.Cause.Message));
         Receive<OpenTimedOut>(_ => CloseConnection(new IOException(
             $"No node responds at {_candidates[0]} within {_settings.OpenTimeout.TotalSeconds} s. The name before the @ and the host must be those "
                 + $"of the node's own address (--cluster-listen), and the node must be able to reach this client at {GetOwnAddress()}.")));
@@ -104,17 +113,22 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
             requests.Taken(taken.Bytes);
         });
         Receive<SessionEnded>(
-            ended => Sender.Equals(session), ended => CloseConnection(new IOException($"{session.Path.Address} has ended the session: {ended.Reason}.")));
+            ended => Sender.Equals(session),
+            ended =>
+                CloseConnection(new IOException($"{session.Path.Address} has ended the session: {ended.Reason}.")));
         // A host name may resolve to several nodes. Keep the session that was opened first.
-        Receive<SessionOpened>(_ => !Sender.Equals(session), _ => Sender.Tell(new SessionEnded("another node was faster"), Self));
+        Receive<SessionOpened>(
+            _ => !Sender.Equals(session), _ => Sender.Tell(new SessionEnded("another node was faster"), Self));
         Receive<AssociationEvent>(
-            lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == session.Path.Address, _ => CloseConnection(CreateConnectionLostError(session)));
+            lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == session.Path.Address,
+            _ => CloseConnection(CreateConnectionLostError(session)));
         Receive<CheckLiveness>(_ =>
         {
             session.Tell(new BytesTaken(_credit.TakenBytes), Self);
             if (Now - _lastContact > _settings.MaxSilence)
             {
-                EndSessionAndNotifyNode(session, $"{session.Path.Address} was silent for {_settings.MaxSilence.TotalSeconds} s");
+                EndSessionAndNotifyNode(
+                    session, $"{session.Path.Address} was silent for {_settings.MaxSilence.TotalSeconds} s");
             }
         });
         Receive<Close>(_ =>
@@ -153,13 +167,14 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         }
     }
 
-    private static IOException CreateConnectionLostError(IActorRef session) => new($"The connection to {session.Path.Address} is lost.");
+    private static IOException CreateConnectionLostError(IActorRef session) =>
+        new($"The connection to {session.Path.Address} is lost.");
 
     private string GetOwnAddress() => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.ToString();
 
     /// <summary>
-    /// Tries one address at a time. The addresses may be different host names of one node, and a node keeps only one connection from each
-    /// actor system: a connection to a second host name would make it close the other.
+    /// Tries one address at a time. The addresses may be different host names of one node, and a node keeps only one
+    /// connection from each actor system: a connection to a second host name would make it close the other.
     /// </summary>
     private void RequestSession()
     {

@@ -2,11 +2,14 @@ using System.Buffers.Binary;
 
 namespace Milena.Remoting;
 
-/// <summary>What a client and a node's gateway send each other. <see cref="SessionSerializer"/> has the form in bytes.</summary>
+/// <summary>
+/// What a client and a node's gateway send each other. <see cref="SessionSerializer"/> has the form in bytes.
+/// </summary>
 public interface ISessionMessage;
 
 /// <summary>
-/// A client's request for a session. The client repeats it until it is served, and the gateway gives a known client the same response again.
+/// A client's request for a session. The client repeats it until it is served, and the gateway gives a known client the
+/// same response again.
 /// </summary>
 /// <param name="MinVersion">The oldest version of these messages that the client understands.</param>
 /// <param name="MaxVersion">The newest one.</param>
@@ -18,17 +21,24 @@ public sealed record OpenSession(short MinVersion, short MaxVersion, int Window)
 /// <param name="Window">As in <see cref="OpenSession"/>, for the gateway.</param>
 public sealed record SessionOpened(short Version, int Window) : ISessionMessage;
 
-/// <summary>There is no session, or there is none any more. Either side may say so, also instead of <see cref="SessionOpened"/>.</summary>
+/// <summary>
+/// There is no session, or there is none any more. Either side may say so, also instead of <see cref="SessionOpened"/>.
+/// </summary>
 /// <param name="Reason">A sentence for the log of the other side, without a full stop.</param>
 public sealed record SessionEnded(string Reason) : ISessionMessage;
 
-/// <summary>The total bytes consumed in this session. The other side may send one window beyond that. Also serves as a heartbeat.</summary>
+/// <summary>
+/// The total bytes consumed in this session. The other side may send one window beyond that. Also serves as a
+/// heartbeat.
+/// </summary>
 public sealed record BytesTaken(long Bytes) : ISessionMessage;
 
 /// <summary>A message of a later version, which is ignored.</summary>
 public sealed record UnknownMessage(string Manifest) : ISessionMessage;
 
-/// <summary>The next bytes of one direction of a session, in which Kafka's frames follow each other as on a TCP connection.</summary>
+/// <summary>
+/// The next bytes of one direction of a session, in which Kafka's frames follow each other as on a TCP connection.
+/// </summary>
 /// <remarks>
 /// The header is in the same array as the body, so that the array goes to the transport unchanged.
 /// <code>
@@ -42,8 +52,8 @@ public sealed record UnknownMessage(string Manifest) : ISessionMessage;
 public sealed class Piece : ISessionMessage
 {
     /// <summary>
-    /// The largest piece, including its header. Heartbeats between nodes wait for at most one piece, and arrays of this size are cheap for
-    /// the garbage collector.
+    /// The largest piece, including its header. Heartbeats between nodes wait for at most one piece, and arrays of this
+    /// size are cheap for the garbage collector.
     /// </summary>
     public const int MaxBytes = 64 * 1024;
 
@@ -61,7 +71,9 @@ public sealed class Piece : ISessionMessage
     public ReadOnlyMemory<byte> Body => _bytes.AsMemory(_bytes[0]);
 
     /// <summary>Makes a piece of the bytes, without a copy.</summary>
-    /// <param name="bytes">Belongs to the piece from now on. Its first <see cref="HeaderBytes"/> bytes are written here.</param>
+    /// <param name="bytes">
+    /// Belongs to the piece from now on. Its first <see cref="HeaderBytes"/> bytes are written here.
+    /// </param>
     public static Piece Of(long position, byte[] bytes)
     {
         bytes[0] = HeaderBytes;

@@ -7,8 +7,8 @@ namespace Milena.Remoting;
 
 /// <summary>The form in which the messages of a session travel: Kafka's primitive types, one after the other.</summary>
 /// <remarks>
-/// Clients and nodes may have different versions. Extra fields of a later version are skipped. An unknown message becomes an
-/// <see cref="UnknownMessage"/>, because an exception here would be logged for each one.
+/// Clients and nodes may have different versions. Extra fields of a later version are skipped. An unknown message
+/// becomes an <see cref="UnknownMessage"/>, because an exception here would be logged for each one.
 /// </remarks>
 public sealed class SessionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {

@@ -3,7 +3,10 @@ namespace Milena.Remoting;
 /// <summary>The flow control and timing settings for both ends of a session.</summary>
 public sealed record SessionSettings
 {
-    /// <summary>The message versions that this program understands. A change that older programs cannot ignore needs a new version.</summary>
+    /// <summary>
+    /// The message versions that this program understands. A change that older programs cannot ignore needs a new
+    /// version.
+    /// </summary>
     public const short MinVersion = 1;
 
     /// <inheritdoc cref="MinVersion"/>
@@ -13,7 +16,8 @@ public sealed record SessionSettings
     public const string GatewayName = "gateway";
 
     /// <summary>
-    /// How many unconsumed bytes the other side may send. A larger window keeps a fast network busy, but costs more memory with a slow reader.
+    /// How many unconsumed bytes the other side may send. A larger window keeps a fast network busy, but costs more
+    /// memory with a slow reader.
     /// </summary>
     public int Window { get; init; } = 2 * 1024 * 1024;
 
@@ -21,7 +25,8 @@ public sealed record SessionSettings
     public TimeSpan SignOfLife { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long the other side may be silent. This detects an unreachable machine; a process that ends is noticed at once by its closed connections.
+    /// How long the other side may be silent. This detects an unreachable machine; a process that ends is noticed at
+    /// once by its closed connections.
     /// </summary>
     public TimeSpan MaxSilence { get; init; } = TimeSpan.FromSeconds(10);
 

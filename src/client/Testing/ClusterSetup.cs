@@ -18,21 +18,29 @@ internal static class ClusterSetup
     {
         foreach (var node in nodes)
         {
-            await WaitForMetadataAsync(node, image => nodes.All(other => IsUnfenced(image, other.Id)), cancellation).ConfigureAwait(false);
+            await WaitForMetadataAsync(node, image => nodes.All(other => IsUnfenced(image, other.Id)), cancellation)
+                .ConfigureAwait(false);
         }
     }
 
-    public static bool IsUnfenced(MetadataImage image, int node) => image.Brokers.TryGetValue(node, out var broker) && !broker.Fenced;
+    public static bool IsUnfenced(MetadataImage image, int node) =>
+        image.Brokers.TryGetValue(node, out var broker) && !broker.Fenced;
 
-    /// <summary>Completes when a node is in the ISR of all its partitions. Partitions without a leader are ignored.</summary>
+    /// <summary>
+    /// Completes when a node is in the ISR of all its partitions. Partitions without a leader are ignored.
+    /// </summary>
     public static Task WaitUntilInSyncAsync(TestNode node, CancellationToken cancellation) => WaitForMetadataAsync(
         node,
         image => image.TopicsById.Values.SelectMany(topic => topic.Partitions)
-            .All(partition => partition.Leader < 0 || !partition.Replicas.Contains(node.Id) || partition.Isr.Contains(node.Id)),
+            .All(partition =>
+                partition.Leader < 0 || !partition.Replicas.Contains(node.Id) || partition.Isr.Contains(node.Id)),
         cancellation);
 
-    /// <summary>Completes when the metadata that a node knows is as wanted. The node may restart by itself meanwhile.</summary>
-    private static async Task WaitForMetadataAsync(TestNode node, Predicate<MetadataImage> condition, CancellationToken cancellation)
+    /// <summary>
+    /// Completes when the metadata that a node knows is as wanted. The node may restart by itself meanwhile.
+    /// </summary>
+    private static async Task WaitForMetadataAsync(
+        TestNode node, Predicate<MetadataImage> condition, CancellationToken cancellation)
     {
         while (true)
         {
@@ -52,7 +60,8 @@ internal static class ClusterSetup
     }
 
     /// <exception cref="ArgumentException">One of them cannot be created.</exception>
-    public static async Task CreateTopicsAsync(IReadOnlyList<TestNode> nodes, IReadOnlyList<TestTopic> topics, CancellationToken cancellation)
+    public static async Task CreateTopicsAsync(
+        IReadOnlyList<TestNode> nodes, IReadOnlyList<TestTopic> topics, CancellationToken cancellation)
     {
         if (topics.Count == 0)
         {
@@ -61,7 +70,11 @@ internal static class ClusterSetup
 
         await using var transport = new InProcessTransport(nodes[0].InProcess!);
         await using var connection = await transport.ConnectAsync(
-            nodes[0].InProcess!.Host, nodes[0].Port, "milena-testing", RequestTimeout, cancellation).ConfigureAwait(false);
+            nodes[0].InProcess!.Host,
+            nodes[0].Port,
+            "milena-testing",
+            RequestTimeout,
+            cancellation).ConfigureAwait(false);
         var missing = topics;
         while (missing.Count > 0)
         {
@@ -73,13 +86,15 @@ internal static class ClusterSetup
             using var response = await connection.AskAsync<CreateTopicsResponse>(
                 ApiKey.CreateTopics, request, RequestTimeout, cancellation).ConfigureAwait(false);
             var results = response.Message.Topics;
-            // The cluster is new. A topic that exists is a node's own, such as the audit topic, or comes from the request before.
+            // The cluster is new. A topic that exists is a node's own, such as the audit topic, or comes from the
+            // request before.
             var rejected = results.Find(topic =>
                 topic.ErrorCode is not (ErrorCode.None or ErrorCode.NotController or ErrorCode.TopicAlreadyExists));
             if (rejected is not null)
             {
                 throw new ArgumentException(
-                    $"The topic '{rejected.Name}' cannot be created: {rejected.ErrorMessage ?? rejected.ErrorCode.ToString()}", nameof(topics));
+                    $"The topic '{rejected.Name}' cannot be created: {rejected.ErrorMessage ?? rejected.ErrorCode.ToString()}",
+                    nameof(topics));
             }
 
             // Retry after NOT_CONTROLLER: the controller may change while the nodes of a new cluster find each other.
@@ -97,6 +112,10 @@ internal static class ClusterSetup
         Name = topic.Name,
         NumPartitions = topic.Partitions,
         ReplicationFactor = short.CreateChecked(topic.ReplicationFactor ?? Math.Min(nodes, MaxReplicas)),
-        Configs = [.. topic.Settings.Select(setting => new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Key, Value = setting.Value })],
+        Configs =
+        [
+            .. topic.Settings.Select(
+                setting => new CreateTopicsRequest.CreatableTopicConfig { Name = setting.Key, Value = setting.Value }),
+        ],
     };
 }

@@ -13,7 +13,9 @@ internal static class FreePorts
     private static int _next = Random.Shared.Next(Lowest, Highest);
 
     /// <summary>The first of two free ports in a row: a node's quorum listens one port above its cluster's.</summary>
-    /// <remarks>Another process may still take one before the node does. Its start fails then, and is tried again with others.</remarks>
+    /// <remarks>
+    /// Another process may still take one before the node does. Its start fails then, and is tried again with others.
+    /// </remarks>
     public static int FindPair()
     {
         while (true)

@@ -1,7 +1,8 @@
 namespace Milena.Testing;
 
 /// <summary>
-/// A broker that the tests of a class, or of a collection, share. For xunit of version 2 and 3, and any other framework that disposes its fixtures.
+/// A broker that the tests of a class, or of a collection, share. For xunit of version 2 and 3, and any other framework
+/// that disposes its fixtures.
 /// </summary>
 /// <example>
 /// <code>
@@ -11,11 +12,12 @@ namespace Milena.Testing;
 ///     public async Task An_order_is_billed() => await milena.Broker.Client.SendAsync("orders", "alice", "2 apples");
 /// }
 /// </code>
-/// Options are given by a class of the test's own: <c>public sealed class Cluster() : MilenaFixture(new TestBrokerOptions { Nodes = 3 });</c>
+/// Options are given by a class of the test's own: <c>public sealed class Cluster() : MilenaFixture(new
+/// TestBrokerOptions { Nodes = 3 });</c>
 /// </example>
 /// <remarks>
-/// The two versions of xunit have different interfaces for fixtures that start asynchronously, so this one starts in its constructor, which both
-/// understand, on threads of its own.
+/// The two versions of xunit have different interfaces for fixtures that start asynchronously, so this one starts in
+/// its constructor, which both understand, on threads of its own.
 /// </remarks>
 public class MilenaFixture : IDisposable, IAsyncDisposable
 {
@@ -26,8 +28,11 @@ public class MilenaFixture : IDisposable, IAsyncDisposable
     }
 
     /// <summary>Starts a broker with the options of a derived class, and blocks until it runs.</summary>
-    /// <exception cref="ArgumentException">A setting is unknown or its value does not fit, or a topic cannot be created.</exception>
-    protected MilenaFixture(TestBrokerOptions options) => Broker = Task.Run(() => MilenaTestBroker.StartAsync(options)).GetAwaiter().GetResult();
+    /// <exception cref="ArgumentException">
+    /// A setting is unknown or its value does not fit, or a topic cannot be created.
+    /// </exception>
+    protected MilenaFixture(TestBrokerOptions options) =>
+        Broker = Task.Run(() => MilenaTestBroker.StartAsync(options)).GetAwaiter().GetResult();
 
     /// <summary>The broker, which has started.</summary>
     public MilenaTestBroker Broker { get; }

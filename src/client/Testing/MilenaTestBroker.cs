@@ -7,7 +7,8 @@ using Milena.Network;
 namespace Milena.Testing;
 
 /// <summary>
-/// A real broker, or a cluster, in the test's own process. It uses free loopback ports, and a temporary folder that is deleted with it.
+/// A real broker, or a cluster, in the test's own process. It uses free loopback ports, and a temporary folder that is
+/// deleted with it.
 /// </summary>
 /// <example>
 /// <code>
@@ -29,28 +30,48 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     {
         _folder = new TestFolder();
         // A sole node needs no address that others know before it runs, and takes whatever port the system gives it.
-        int[] initialVoters = options.Nodes == 1 ? [0] : [.. Enumerable.Range(0, options.Nodes).Select(_ => FreePorts.FindPair())];
+        int[] initialVoters = options.Nodes == 1
+            ? [0]
+            : [.. Enumerable.Range(0, options.Nodes).Select(_ => FreePorts.FindPair())];
         _nodes = [.. initialVoters.Select((port, index) => new TestNode(
-            index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, initialVoters, options, Clock, id => GetNode(id).Link))];
+            index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, initialVoters, options, Clock,
+            id => GetNode(id).Link))];
         _client = new Lazy<MilenaClient>(() => CreateClient());
     }
 
-    /// <summary>The <c>host:port</c> of all nodes, also of those that do not run, separated by commas: for any Kafka client.</summary>
+    /// <summary>
+    /// The <c>host:port</c> of all nodes, also of those that do not run, separated by commas: for any Kafka client.
+    /// </summary>
     public string BootstrapServers => string.Join(',', _nodes.Select(node => $"127.0.0.1:{node.Port}"));
 
-    /// <summary>Where <see cref="MilenaClient.Connect(string, ClientOptions?)"/> finds the nodes that run over Akka remoting.</summary>
+    /// <summary>
+    /// Where <see cref="MilenaClient.Connect(string, ClientOptions?)"/> finds the nodes that run over Akka remoting.
+    /// </summary>
     public string AkkaAddresses =>
-        string.Join(',', _nodes.Select(node => node.Running?.System).OfType<ExtendedActorSystem>().Select(system => system.Provider.DefaultAddress));
+        string.Join(
+            ',',
+            _nodes.Select(node => node.Running?.System)
+                .OfType<ExtendedActorSystem>()
+                .Select(system => system.Provider.DefaultAddress));
 
     /// <summary>
-    /// Where clients and serializers find the schema registry: the URL of each node, separated by commas, as Confluent's clients take them.
+    /// Where clients and serializers find the schema registry: the URL of each node, separated by commas, as
+    /// Confluent's clients take them.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The broker was started without <see cref="TestBrokerOptions.SchemaRegistry"/>.</exception>
-    public string SchemaRegistryUrl => string.Join(',', _nodes.Select(node => GetServiceUrl(node.RegistryPort, nameof(TestBrokerOptions.SchemaRegistry))));
+    /// <exception cref="InvalidOperationException">
+    /// The broker was started without <see cref="TestBrokerOptions.SchemaRegistry"/>.
+    /// </exception>
+    public string SchemaRegistryUrl =>
+        string.Join(
+            ',', _nodes.Select(node => GetServiceUrl(node.RegistryPort, nameof(TestBrokerOptions.SchemaRegistry))));
 
     /// <summary>The URL of the REST proxy, on the first node that runs.</summary>
-    /// <exception cref="InvalidOperationException">The broker was started without <see cref="TestBrokerOptions.Rest"/>.</exception>
-    public string RestUrl => GetServiceUrl((_nodes.Find(node => node.Running is not null) ?? _nodes[0]).RestPort, nameof(TestBrokerOptions.Rest));
+    /// <exception cref="InvalidOperationException">
+    /// The broker was started without <see cref="TestBrokerOptions.Rest"/>.
+    /// </exception>
+    public string RestUrl =>
+        GetServiceUrl(
+            (_nodes.Find(node => node.Running is not null) ?? _nodes[0]).RestPort, nameof(TestBrokerOptions.Rest));
 
     /// <summary>A client that talks to the nodes without sockets. It is disposed with the broker.</summary>
     public MilenaClient Client => _client.Value;
@@ -58,11 +79,16 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <summary>The clock that drives record retention and group timeouts.</summary>
     public TestClock Clock { get; } = new();
 
-    /// <summary>Starts a broker and waits until it takes clients and all nodes know each other and the topics.</summary>
+    /// <summary>
+    /// Starts a broker and waits until it takes clients and all nodes know each other and the topics.
+    /// </summary>
     /// <param name="options">Null for one node without topics.</param>
     /// <param name="cancellation">Ends the start, and what it has begun.</param>
-    /// <exception cref="ArgumentException">A setting is unknown or its value does not fit, or a topic cannot be created.</exception>
-    public static async Task<MilenaTestBroker> StartAsync(TestBrokerOptions? options = null, CancellationToken cancellation = default)
+    /// <exception cref="ArgumentException">
+    /// A setting is unknown or its value does not fit, or a topic cannot be created.
+    /// </exception>
+    public static async Task<MilenaTestBroker> StartAsync(
+        TestBrokerOptions? options = null, CancellationToken cancellation = default)
     {
         options ??= new TestBrokerOptions();
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Nodes, 1, nameof(options));
@@ -71,7 +97,9 @@ public sealed class MilenaTestBroker : IAsyncDisposable
             var broker = new MilenaTestBroker(options);
             try
             {
-                await Task.WhenAll(broker._nodes.Select(node => Task.Run(() => node.StartAsync(cancellation), cancellation))).ConfigureAwait(false);
+                await Task.WhenAll(
+                    broker._nodes.Select(
+                        node => Task.Run(() => node.StartAsync(cancellation), cancellation))).ConfigureAwait(false);
                 await ClusterSetup.WaitForAllAsync(broker._nodes, cancellation).ConfigureAwait(false);
                 await ClusterSetup.CreateTopicsAsync(broker._nodes, options.Topics, cancellation).ConfigureAwait(false);
                 await broker.WaitForMetadataAsync(cancellation).ConfigureAwait(false);
@@ -94,18 +122,26 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     }
 
     /// <summary>A further client that talks to the nodes without sockets. The test disposes it.</summary>
-    /// <param name="options">Null for the defaults with the test's clock, so that record timestamps match the broker's time.</param>
+    /// <param name="options">
+    /// Null for the defaults with the test's clock, so that record timestamps match the broker's time.
+    /// </param>
     public MilenaClient CreateClient(ClientOptions? options = null) =>
         MilenaClient.Connect(CreateTransport(), BootstrapServers, options ?? new ClientOptions { Time = Clock });
 
     /// <summary>
-    /// Completes at the cluster's next change: a node has applied metadata, a group, its offsets or a transaction have changed, or a node has started
-    /// or ended. Records that producers write are no such change.
+    /// Completes at the cluster's next change: a node has applied metadata, a group, its offsets or a transaction have
+    /// changed, or a node has started or ended. Records that producers write are no such change.
     /// </summary>
-    /// <remarks>To wait for a state without polling, take this task, check the state, and await the task if the state is not there yet.</remarks>
+    /// <remarks>
+    /// To wait for a state without polling, take this task, check the state, and await the task if the state is not
+    /// there yet.
+    /// </remarks>
     public Task NextChangeAsync() => Task.WhenAny(_nodes.Select(node => node.NextChange()));
 
-    /// <summary>Completes when every running node has applied all metadata that any of them has now, such as a new topic, user or ACL.</summary>
+    /// <summary>
+    /// Completes when every running node has applied all metadata that any of them has now, such as a new topic, user
+    /// or ACL.
+    /// </summary>
     /// <param name="cancellation">Ends the wait. A node that is cut off applies nothing.</param>
     public async Task WaitForMetadataAsync(CancellationToken cancellation = default)
     {
@@ -126,7 +162,10 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends a node as <c>kill -9</c> would: the others find out by themselves, and its logs are checked at its next start.</summary>
+    /// <summary>
+    /// Ends a node as <c>kill -9</c> would: the others find out by themselves, and its logs are checked at its next
+    /// start.
+    /// </summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
     /// <remarks>Does nothing if the node is not running.</remarks>
@@ -139,8 +178,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     public Task StopAsync(int node = 1) => GetNode(node).StopAsync();
 
     /// <summary>
-    /// Starts a node that was stopped or killed, at its old address and with its data. Completes when its replicas are in sync, so that
-    /// another node may fail.
+    /// Starts a node that was stopped or killed, at its old address and with its data. Completes when its replicas are
+    /// in sync, so that another node may fail.
     /// </summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <param name="cancellation">Ends the wait, which has no limit of its own.</param>
@@ -157,7 +196,10 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
     public void CutOff(int node) => GetNode(node).Link.CutOff();
 
-    /// <summary>Ends <see cref="CutOff"/>. If the other nodes have removed the node meanwhile, it restarts by itself and joins again.</summary>
+    /// <summary>
+    /// Ends <see cref="CutOff"/>. If the other nodes have removed the node meanwhile, it restarts by itself and joins
+    /// again.
+    /// </summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
     public void Heal(int node) => GetNode(node).Link.Heal();
@@ -176,12 +218,17 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         _folder.Dispose();
     }
 
-    /// <summary>Whether all nodes run, and each of them sees all nodes as unfenced and all replicas as in sync.</summary>
+    /// <summary>
+    /// Whether all nodes run, and each of them sees all nodes as unfenced and all replicas as in sync.
+    /// </summary>
     internal bool IsWhole => _nodes.TrueForAll(SeesHealthyCluster);
 
     /// <summary>Whether another node has learnt that this one is fenced.</summary>
     internal bool IsGivenUp(int id) =>
-        _nodes.Exists(node => node.Id != id && node.Running?.Metadata.Current is { } image && !ClusterSetup.IsUnfenced(image, id));
+        _nodes.Exists(
+            node => node.Id != id
+                && node.Running?.Metadata.Current is { } image
+                && !ClusterSetup.IsUnfenced(image, id));
 
     internal IReadOnlyList<TestNode> TestNodes => _nodes;
 
@@ -190,7 +237,10 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <summary>The node's actor system, for tests that check that it terminates.</summary>
     internal object? SystemOf(int node) => GetNode(node).Running?.System;
 
-    /// <summary>What a node knows of its cluster; null while it does not run. A Kafka client would not say which node it has asked.</summary>
+    /// <summary>
+    /// What a node knows of its cluster; null while it does not run. A Kafka client would not say which node it has
+    /// asked.
+    /// </summary>
     internal MetadataImage? MetadataOf(int node) => GetNode(node).Running?.Metadata.Current;
 
     private bool SeesHealthyCluster(TestNode node)
@@ -213,7 +263,8 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     {
         if (port <= 0)
         {
-            throw new InvalidOperationException($"This broker was started without it. Set {nameof(TestBrokerOptions)}.{option} to true.");
+            throw new InvalidOperationException(
+                $"This broker was started without it. Set {nameof(TestBrokerOptions)}.{option} to true.");
         }
 
         return $"http://127.0.0.1:{port}";

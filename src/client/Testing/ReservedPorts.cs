@@ -3,10 +3,14 @@ using System.Net.Sockets;
 
 namespace Milena.Testing;
 
-/// <summary>Keeps the system from giving a node's ports to other sockets while the node is down, so that it can start at its old address.</summary>
+/// <summary>
+/// Keeps the system from giving a node's ports to other sockets while the node is down, so that it can start at its old
+/// address.
+/// </summary>
 /// <remarks>
-/// On Linux, a socket that is bound and does not listen takes its port out of the ephemeral ones. The node can still listen there, and connections
-/// are refused while it does not. Other systems have other rules for sharing a port, so nothing is reserved there.
+/// On Linux, a socket that is bound and does not listen takes its port out of the ephemeral ones. The node can still
+/// listen there, and connections are refused while it does not. Other systems have other rules for sharing a port, so
+/// nothing is reserved there.
 /// </remarks>
 internal sealed class ReservedPorts : IDisposable
 {

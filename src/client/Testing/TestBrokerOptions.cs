@@ -10,22 +10,31 @@ public sealed record TestBrokerOptions
     public int Nodes { get; init; } = 1;
 
     /// <summary>
-    /// Settings of the nodes by Kafka's names, such as <c>auto.create.topics.enable</c>; also those that begin with <c>milena.</c> or <c>akka.</c>
+    /// Settings of the nodes by Kafka's names, such as <c>auto.create.topics.enable</c>; also those that begin with
+    /// <c>milena.</c> or <c>akka.</c>
     /// </summary>
-    /// <remarks>By default, a new group does not wait for more members, and the offsets topic has one partition. Both save time.</remarks>
+    /// <remarks>
+    /// By default, a new group does not wait for more members, and the offsets topic has one partition. Both save time.
+    /// </remarks>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>Topics that are there when the broker has started. Others are created at their first use.</summary>
-    /// <remarks>A topic that a node has already created for itself, such as the audit topic, is left as it is.</remarks>
+    /// <remarks>
+    /// A topic that a node has already created for itself, such as the audit topic, is left as it is.
+    /// </remarks>
     public IReadOnlyList<TestTopic> Topics { get; init; } = [];
 
-    /// <summary>Whether the nodes serve a schema registry, at <see cref="MilenaTestBroker.SchemaRegistryUrl"/>.</summary>
+    /// <summary>
+    /// Whether the nodes serve a schema registry, at <see cref="MilenaTestBroker.SchemaRegistryUrl"/>.
+    /// </summary>
     public bool SchemaRegistry { get; init; }
 
     /// <summary>Whether the nodes serve a REST proxy, at <see cref="MilenaTestBroker.RestUrl"/>.</summary>
     public bool Rest { get; init; }
 
-    /// <summary>Gets a line for each event that the nodes log, such as <c>output.WriteLine</c> of a test; null for none.</summary>
+    /// <summary>
+    /// Gets a line for each event that the nodes log, such as <c>output.WriteLine</c> of a test; null for none.
+    /// </summary>
     public Action<string>? Log { get; init; }
 
     /// <summary>The least level that <see cref="Log"/> gets.</summary>

@@ -1,11 +1,13 @@
 namespace Milena.Testing;
 
 /// <summary>
-/// The clock that drives record retention and group timeouts in a test broker. It runs like the machine's clock, and a test can move it forward.
+/// The clock that drives record retention and group timeouts in a test broker. It runs like the machine's clock, and a
+/// test can move it forward.
 /// </summary>
 /// <remarks>
-/// It keeps running so that waits, such as for a fetch or a heartbeat, end without the test's help. Connections, the metadata quorum and replication
-/// use the machine's clock, so that no node is considered dead when a test skips a week.
+/// It keeps running so that waits, such as for a fetch or a heartbeat, end without the test's help. Connections, the
+/// metadata quorum and replication use the machine's clock, so that no node is considered dead when a test skips a
+/// week.
 /// </remarks>
 public sealed class TestClock : TimeProvider
 {
@@ -24,9 +26,12 @@ public sealed class TestClock : TimeProvider
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     /// <summary>
-    /// Moves the clock forward. Everything that becomes due happens now: records expire, sessions of silent members end, and waits complete.
+    /// Moves the clock forward. Everything that becomes due happens now: records expire, sessions of silent members
+    /// end, and waits complete.
     /// </summary>
-    /// <param name="time">Not negative. A periodic timer fires only once for the whole span, as after a machine's sleep.</param>
+    /// <param name="time">
+    /// Not negative. A periodic timer fires only once for the whole span, as after a machine's sleep.
+    /// </param>
     /// <exception cref="ArgumentOutOfRangeException">The time is negative.</exception>
     public void Advance(TimeSpan time)
     {
@@ -50,7 +55,9 @@ public sealed class TestClock : TimeProvider
     /// <summary>Ticks of 100 ns that never go back, and include <see cref="Advanced"/>.</summary>
     public override long GetTimestamp() => System.GetElapsedTime(0).Ticks + Volatile.Read(ref _advancedTicks);
 
-    /// <summary>Creates a timer that fires on the thread pool when its time has passed, or was skipped by <see cref="Advance"/>.</summary>
+    /// <summary>
+    /// Creates a timer that fires on the thread pool when its time has passed, or was skipped by <see cref="Advance"/>.
+    /// </summary>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         var timer = new ClockTimer(this, callback, state);
@@ -156,9 +163,11 @@ public sealed class TestClock : TimeProvider
                 return _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             }
 
-            // Rounded up: the machine's timers count whole milliseconds, and one that came too early would come again and again.
+            // Rounded up: the machine's timers count whole milliseconds, and one that came too early would come again
+            // and again.
             var remainingMs = Math.Ceiling(new TimeSpan(dueAt.Value - _clock.GetTimestamp()).TotalMilliseconds);
-            return _timer.Change(TimeSpan.FromMilliseconds(Math.Clamp(remainingMs, 0, int.MaxValue)), Timeout.InfiniteTimeSpan);
+            return _timer.Change(
+                TimeSpan.FromMilliseconds(Math.Clamp(remainingMs, 0, int.MaxValue)), Timeout.InfiniteTimeSpan);
         }
     }
 }

@@ -1,6 +1,9 @@
 namespace Milena.Testing;
 
-/// <summary>A temporary folder that is deleted with the broker, at process exit, or else by the next process that starts a broker.</summary>
+/// <summary>
+/// A temporary folder that is deleted with the broker, at process exit, or else by the next process that starts a
+/// broker.
+/// </summary>
 internal sealed class TestFolder : IDisposable
 {
     private const string LockSuffix = ".lock";
@@ -10,7 +13,9 @@ internal sealed class TestFolder : IDisposable
     private static readonly HashSet<TestFolder> OpenFolders = [];
     private static readonly Lazy<bool> Initialization = new(InitializeCleanup);
 
-    /// <summary>Held open while the folder is in use. The operating system releases it even if the process is killed.</summary>
+    /// <summary>
+    /// Held open while the folder is in use. The operating system releases it even if the process is killed.
+    /// </summary>
     private readonly FileStream _lockFile;
 
     public TestFolder()
@@ -84,7 +89,8 @@ internal sealed class TestFolder : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // A node that still runs, because its process ends without stopping it, may just have made another file.
+                // A node that still runs, because its process ends without stopping it, may just have made another
+                // file.
                 if (attempt == attempts)
                 {
                     return;

@@ -8,7 +8,8 @@ internal sealed class TestLogs(Action<string> write, LogLevel least, int node) :
 {
     public ILogger CreateLogger(string categoryName) => new Lines(this, categoryName);
 
-    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The test is the one place for what is logged.");
+    public void AddProvider(ILoggerProvider provider) =>
+        throw new NotSupportedException("The test is the one place for what is logged.");
 
     public void Dispose()
     {
@@ -33,7 +34,12 @@ internal sealed class TestLogs(Action<string> write, LogLevel least, int node) :
 
         public bool IsEnabled(LogLevel logLevel) => logLevel >= logs.MinLevel && logLevel != LogLevel.None;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter)
         {
             if (IsEnabled(logLevel))
             {

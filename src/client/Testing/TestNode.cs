@@ -12,15 +12,26 @@ using Milena.Platform;
 namespace Milena.Testing;
 
 /// <summary>One node of a test broker: its addresses and folder stay the same from one start to the next.</summary>
-/// <remarks>Starts and stops are serialized. As in the real program, a node that the cluster has removed restarts by itself.</remarks>
+/// <remarks>
+/// Starts and stops are serialized. As in the real program, a node that the cluster has removed restarts by itself.
+/// </remarks>
 internal sealed class TestNode(
-    int id, string folder, int clusterPort, IReadOnlyList<int> initialVoters, TestBrokerOptions options, TestClock clock, Func<int, NodeLink> linkOf)
+    int id,
+    string folder,
+    int clusterPort,
+    IReadOnlyList<int> initialVoters,
+    TestBrokerOptions options,
+    TestClock clock,
+    Func<int, NodeLink> linkOf)
     : IDisposable
 {
-    private static readonly string[] Defaults = ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", $"{NodeKeys.DiskReserve}=0"];
+    private static readonly string[] Defaults =
+        ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", $"{NodeKeys.DiskReserve}=0"];
 
     private readonly SemaphoreSlim _stateLock = new(1, 1);
-    private readonly ILoggerFactory _logs = options.Log is { } write ? new TestLogs(write, options.LogLevel, id) : NullLoggerFactory.Instance;
+    private readonly ILoggerFactory _logs = options.Log is { } write
+        ? new TestLogs(write, options.LogLevel, id)
+        : NullLoggerFactory.Instance;
     private readonly string _linkName = Guid.NewGuid().ToString("N");
     private readonly ChangeSignal _startedOrEnded = new();
     private readonly ReservedPorts _ports = new();
@@ -94,10 +105,12 @@ internal sealed class TestNode(
 
     private async Task StartUntilRunningAsync(CancellationToken cancellation)
     {
-        var links = new NodeLinks(transport => new QuorumLink(transport, Link), connector => new LeaderLink(connector, Id, linkOf));
+        var links = new NodeLinks(
+            transport => new QuorumLink(transport, Link), connector => new LeaderLink(connector, Id, linkOf));
         while (true)
         {
-            var node = await MilenaNode.StartAsync(CreateConfiguration(), _logs, TimeProvider.System, clock, links, cancellation).ConfigureAwait(false);
+            var node = await MilenaNode.StartAsync(
+                CreateConfiguration(), _logs, TimeProvider.System, clock, links, cancellation).ConfigureAwait(false);
             if (node.Ended.IsCompleted)
             {
                 var end = await node.Ended.ConfigureAwait(false);

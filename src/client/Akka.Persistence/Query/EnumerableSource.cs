@@ -3,8 +3,13 @@ using Akka.Streams.Stage;
 
 namespace Milena.Akka.Persistence.Query;
 
-/// <summary>Emits an asynchronous sequence on demand. When the stream ends, a pending read is cancelled and awaited before the disposal.</summary>
-/// <remarks>It reads one element ahead, because Akka's queries complete after their last element without more demand.</remarks>
+/// <summary>
+/// Emits an asynchronous sequence on demand. When the stream ends, a pending read is cancelled and awaited before the
+/// disposal.
+/// </summary>
+/// <remarks>
+/// It reads one element ahead, because Akka's queries complete after their last element without more demand.
+/// </remarks>
 internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
 {
     private readonly Func<CancellationToken, IAsyncEnumerable<T>> _read;
@@ -44,7 +49,8 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
             if (_completedRead is { } read)
             {
                 _completedRead = null;
-                // An error waits for demand, so that it does not overtake the processing of the last element. Here it fails the stage.
+                // An error waits for demand, so that it does not overtake the processing of the last element. Here it
+                // fails the stage.
                 read.GetAwaiter().GetResult();
                 Push(_outlet, _elements.Current);
                 StartNextRead();
@@ -63,7 +69,11 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
             }
             else
             {
-                _ = read.ContinueWith(_onReadCompleted, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                _ = read.ContinueWith(
+                    _onReadCompleted,
+                    CancellationToken.None,
+                    TaskContinuationOptions.ExecuteSynchronously,
+                    TaskScheduler.Default);
             }
         }
 

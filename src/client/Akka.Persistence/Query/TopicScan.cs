@@ -6,28 +6,43 @@ using Milena.Model;
 
 namespace Milena.Akka.Persistence.Query;
 
-/// <summary>Reads the events of all persistence ids from an offset on, with a consumer of its own and no group.</summary>
+/// <summary>
+/// Reads the events of all persistence ids from an offset on, with a consumer of its own and no group.
+/// </summary>
 internal static class TopicScan
 {
-    private static readonly ConsumerOptions ScanOptions = new() { ReadCommitted = true, OffsetReset = OffsetReset.None, MaxWaitingBytes = 8 << 20 };
+    private static readonly ConsumerOptions ScanOptions = new()
+    {
+        ReadCommitted = true,
+        OffsetReset = OffsetReset.None,
+        MaxWaitingBytes = 8 << 20,
+    };
 
     /// <param name="isLive">False to end after the events that exist.</param>
     /// <returns>The events that match, each with the offsets before and after it.</returns>
     public static async IAsyncEnumerable<(StoredEvent Event, JournalOffset Before, JournalOffset After)> ReadAsync(
-        Topics topics, Offset? offset, bool isLive, Func<StoredEvent, bool> matches, [EnumeratorCancellation] CancellationToken cancellation)
+        Topics topics,
+        Offset? offset,
+        bool isLive,
+        Func<StoredEvent, bool> matches,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var count = await topics.OpenAsync(cancellation).ConfigureAwait(false);
-        TopicPartition[] partitions = [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topics.Events, index))];
+        TopicPartition[] partitions =
+            [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topics.Events, index))];
         var consumer = topics.Client.CreateConsumer<string, byte[]>(group: null, ScanOptions);
         await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
-        var nextOffsets = await ResolveStartOffsetsAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
+        var nextOffsets =
+            await ResolveStartOffsetsAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
         if (partitions.Any(partition => nextOffsets[partition.Partition] > endOffsets[partition]))
         {
-            throw new ArgumentException($"The offset {offset} is beyond the end of the topic '{topics.Events}'.", nameof(offset));
+            throw new ArgumentException(
+                $"The offset {offset} is beyond the end of the topic '{topics.Events}'.", nameof(offset));
         }
 
-        var unread = partitions.Where(partition => isLive || nextOffsets[partition.Partition] < endOffsets[partition]).ToHashSet();
+        var unread = partitions.Where(partition => isLive || nextOffsets[partition.Partition] < endOffsets[partition])
+            .ToHashSet();
         consumer.Assign(unread.ToDictionary(partition => partition, partition => nextOffsets[partition.Partition]));
         while (unread.Count > 0)
         {
@@ -49,7 +64,8 @@ internal static class TopicScan
 
             if (!isLive)
             {
-                var finished = unread.Where(partition => consumer.Position(partition) >= endOffsets[partition]).ToList();
+                var finished = unread.Where(partition => consumer.Position(partition) >= endOffsets[partition])
+                    .ToList();
                 consumer.Unassign(finished);
                 unread.ExceptWith(finished);
             }
@@ -68,10 +84,12 @@ internal static class TopicScan
                 return [.. next];
             case JournalOffset:
                 throw new ArgumentException(
-                    $"The offset {offset} does not fit the topic '{partitions[0].Topic}', which has {partitions.Length} partitions.", nameof(offset));
+                    $"The offset {offset} does not fit the topic '{partitions[0].Topic}', which has {partitions.Length} partitions.",
+                    nameof(offset));
             default:
                 throw new ArgumentException(
-                    $"A query starts at NoOffset or at a {nameof(JournalOffset)}, and not at a {offset.GetType().Name}.", nameof(offset));
+                    $"A query starts at NoOffset or at a {nameof(JournalOffset)}, and not at a {offset.GetType().Name}.",
+                    nameof(offset));
         }
     }
 }

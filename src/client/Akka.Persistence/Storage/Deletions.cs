@@ -4,7 +4,10 @@ using Milena.Model;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>Up to which sequence number the events of a persistence id count as deleted: a number as text, under <c>deleted/ID</c>.</summary>
+/// <summary>
+/// Up to which sequence number the events of a persistence id count as deleted: a number as text, under
+/// <c>deleted/ID</c>.
+/// </summary>
 internal sealed class Deletions(Topics topics)
 {
     public async Task<long> ReadAsync(string persistenceId, CancellationToken cancellation) =>
@@ -24,7 +27,8 @@ internal sealed class Deletions(Topics topics)
             try
             {
                 var text = sequenceNr.ToString(CultureInfo.InvariantCulture);
-                await topics.Keys.AppendAsync(topics.State, GetMarkKey(persistenceId), mark.Version, text, cancellation).ConfigureAwait(false);
+                await topics.Keys.AppendAsync(topics.State, GetMarkKey(persistenceId), mark.Version, text, cancellation)
+                    .ConfigureAwait(false);
                 return;
             }
             catch (VersionConflictException)
@@ -36,9 +40,11 @@ internal sealed class Deletions(Topics topics)
 
     private static string GetMarkKey(string persistenceId) => $"deleted/{persistenceId}";
 
-    private async Task<(long SequenceNr, long Version)> ReadMarkAsync(string persistenceId, CancellationToken cancellation)
+    private async Task<(long SequenceNr, long Version)> ReadMarkAsync(
+        string persistenceId, CancellationToken cancellation)
     {
-        var page = await topics.Keys.ReadLatestAsync<string, string>(topics.State, GetMarkKey(persistenceId), cancellation: cancellation)
+        var page = await topics.Keys.ReadLatestAsync<string, string>(
+            topics.State, GetMarkKey(persistenceId), cancellation: cancellation)
             .ConfigureAwait(false);
         if (page.Records is not [var last])
         {

@@ -25,7 +25,8 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         var hasBegun = false;
         while (true)
         {
-            var records = topics.Keys.ReadAsync<string, byte[]>(topics.Events, persistenceId, version, cancellation: cancellation);
+            var records = topics.Keys.ReadAsync<string, byte[]>(
+                topics.Events, persistenceId, version, cancellation: cancellation);
             await foreach (var record in records.ConfigureAwait(false))
             {
                 var stored = new StoredEvent(record);
@@ -58,11 +59,15 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         }
     }
 
-    /// <summary>A gap behind a stored event comes from rejections. Records are only removed from the start of a partition.</summary>
+    /// <summary>
+    /// A gap behind a stored event comes from rejections. Records are only removed from the start of a partition.
+    /// </summary>
     private async Task RequireEarlierEventAsync(StoredEvent stored, CancellationToken cancellation)
     {
         var oldest = await topics.Keys
-            .ReadPageAsync<string, byte[]>(topics.Events, stored.PersistenceId, maxRecords: 1, cancellation: cancellation).ConfigureAwait(false);
+            .ReadPageAsync<string, byte[]>(
+                topics.Events, stored.PersistenceId, maxRecords: 1, cancellation: cancellation)
+            .ConfigureAwait(false);
         if (!oldest.Records.Any(record => record.Offset < stored.Version))
         {
             throw new InvalidDataException(
@@ -70,9 +75,12 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         }
     }
 
-    /// <summary>A binary search over versions, in which each step reads one event. Sequence numbers rise with versions.</summary>
+    /// <summary>
+    /// A binary search over versions, in which each step reads one event. Sequence numbers rise with versions.
+    /// </summary>
     /// <returns>The version from which a read gives the events from <paramref name="sequenceNr"/> on.</returns>
-    private async Task<long> FindStartVersionAsync(string persistenceId, long sequenceNr, CancellationToken cancellation)
+    private async Task<long> FindStartVersionAsync(
+        string persistenceId, long sequenceNr, CancellationToken cancellation)
     {
         if (sequenceNr <= 1)
         {
@@ -110,6 +118,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
         return low;
 
         Task<KeyPage<string, byte[]>> ReadPageAsync(long version, int maxRecords) =>
-            topics.Keys.ReadPageAsync<string, byte[]>(topics.Events, persistenceId, version, maxRecords, cancellation: cancellation);
+            topics.Keys.ReadPageAsync<string, byte[]>(
+                topics.Events, persistenceId, version, maxRecords, cancellation: cancellation);
     }
 }

@@ -5,19 +5,26 @@ using Milena.Model;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>Appends events only behind the event that their writer has seen last, so that of two incarnations only one can write.</summary>
+/// <summary>
+/// Appends events only behind the event that their writer has seen last, so that of two incarnations only one can
+/// write.
+/// </summary>
 internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions deletions)
 {
     private const int MaxHeads = 100_000;
 
-    /// <summary>Atomic writes share an append up to this size, which is well below the limits of client and broker.</summary>
+    /// <summary>
+    /// Atomic writes share an append up to this size, which is well below the limits of client and broker.
+    /// </summary>
     private const int MaxSharedBytes = 256 << 10;
 
     private const int MaxSharedRecords = 1000;
 
     private readonly KeyQueue _queue = new();
 
-    /// <summary>Saves a read before each append. An entry may be outdated: the broker then refuses its version.</summary>
+    /// <summary>
+    /// Saves a read before each append. An entry may be outdated: the broker then refuses its version.
+    /// </summary>
     private readonly ConcurrentDictionary<string, Head> _heads = new();
 
     private int _addedHeads;
@@ -25,14 +32,16 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     /// <param name="snapshotSequenceNr">Of the snapshot from which the actor recovers, or 0.</param>
     /// <param name="deletedTo">The deletion mark, if it has been read.</param>
     /// <returns>The highest sequence number that is stored or deleted.</returns>
-    public Task<long> RecoverAsync(Incarnation actor, long snapshotSequenceNr, long? deletedTo, CancellationToken cancellation) => _queue.RunAsync(
+    public Task<long> RecoverAsync(
+        Incarnation actor, long snapshotSequenceNr, long? deletedTo, CancellationToken cancellation) => _queue.RunAsync(
         actor.PersistenceId,
         async () =>
         {
             await topics.OpenAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             // The mark outlives events that are removed from the topic, and would hide new events with their numbers.
             // It is read first, so that it does not cover an event that the actor has not seen.
-            var deleted = deletedTo ?? await deletions.ReadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
+            var deleted = deletedTo
+                ?? await deletions.ReadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
             var highest = Math.Max(head.SequenceNr, deleted);
             actor.StoredTo = head.SequenceNr;
@@ -41,31 +50,39 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
             return highest;
         });
 
-    public Task DeleteAsync(Incarnation actor, long toSequenceNr, CancellationToken cancellation) => _queue.RunAsync(actor.PersistenceId, async () =>
-    {
-        // A mark beyond the actor's last event would hide events that are written later, or that another incarnation has written.
-        var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
-        var last = Math.Min(head.SequenceNr, actor.StoredTo ?? long.MaxValue);
-        await deletions.AdvanceAsync(actor.PersistenceId, Math.Min(toSequenceNr, last), cancellation).ConfigureAwait(false);
-    });
+    public Task DeleteAsync(Incarnation actor, long toSequenceNr, CancellationToken cancellation) =>
+        _queue.RunAsync(actor.PersistenceId, async () =>
+        {
+            // A mark beyond the actor's last event would hide events that are written later, or that another
+            // incarnation has written.
+            var head = await ReadHeadAsync(actor.PersistenceId, cancellation).ConfigureAwait(false);
+            var last = Math.Min(head.SequenceNr, actor.StoredTo ?? long.MaxValue);
+            await deletions.AdvanceAsync(actor.PersistenceId, Math.Min(toSequenceNr, last), cancellation)
+                .ConfigureAwait(false);
+        });
 
     /// <param name="writes">Of one incarnation, in the order of their sequence numbers.</param>
     /// <returns>For each write, why it was rejected; null if it is stored.</returns>
     /// <exception cref="FencedException">Another incarnation has written.</exception>
-    public Task<Exception?[]> WriteAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation) =>
+    public Task<Exception?[]> WriteAsync(
+        Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation) =>
         _queue.RunAsync(actor.PersistenceId, () => SerializeAndAppendAsync(actor, writes, cancellation));
 
-    private static IEnumerable<IPersistentRepresentation> GetEvents(AtomicWrite write) => (IEnumerable<IPersistentRepresentation>)write.Payload;
+    private static IEnumerable<IPersistentRepresentation> GetEvents(AtomicWrite write) =>
+        (IEnumerable<IPersistentRepresentation>)write.Payload;
 
     private static long EstimateRecordSize(KeyRecord<byte[]> record, string persistenceId) =>
-        persistenceId.Length + record.Value!.LongLength + record.Headers!.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
+        persistenceId.Length + record.Value!.LongLength
+        + record.Headers!.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
 
-    private async Task<Exception?[]> SerializeAndAppendAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
+    private async Task<Exception?[]> SerializeAndAppendAsync(
+        Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
     {
         var persistenceId = actor.PersistenceId;
         if (writes[0].LowestSequenceNr > actor.NextSequenceNr)
         {
-            // Only a rejection may leave a gap. The write before this one has failed, and the actor does not know it yet.
+            // Only a rejection may leave a gap. The write before this one has failed, and the actor does not know it
+            // yet.
             throw new InvalidOperationException(
                 $"Event {writes[0].LowestSequenceNr} of '{persistenceId}' is not stored, because event {actor.NextSequenceNr} has failed.");
         }
@@ -100,12 +117,15 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     }
 
     /// <returns>Why the write is rejected; null if <paramref name="records"/> has got all its events.</returns>
-    private async ValueTask<Exception?> SerializeAsync(AtomicWrite write, List<KeyRecord<byte[]>> records, CancellationToken cancellation)
+    private async ValueTask<Exception?> SerializeAsync(
+        AtomicWrite write, List<KeyRecord<byte[]>> records, CancellationToken cancellation)
     {
         foreach (var persistent in GetEvents(write))
         {
-            // An error here is no fault of the event, so it fails the write. After a rejection, the actor would go on without the event.
-            await payloads.PrepareAsync(StoredEvent.GetPayload(persistent), topics.Events, cancellation).ConfigureAwait(false);
+            // An error here is no fault of the event, so it fails the write. After a rejection, the actor would go on
+            // without the event.
+            await payloads.PrepareAsync(StoredEvent.GetPayload(persistent), topics.Events, cancellation)
+                .ConfigureAwait(false);
             try
             {
                 records.Add(StoredEvent.Serialize(persistent, topics.Events, payloads));
@@ -143,7 +163,8 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
 
         try
         {
-            var version = await topics.Keys.AppendRecordsAsync(topics.Events, persistenceId, head.Version, records, cancellation: cancellation)
+            var version = await topics.Keys.AppendRecordsAsync(
+                topics.Events, persistenceId, head.Version, records, cancellation: cancellation)
                 .ConfigureAwait(false);
             CacheHead(persistenceId, new Head(append.LastSequenceNr, version));
         }
@@ -156,7 +177,8 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     private async Task<Head> ReadHeadAsync(string persistenceId, CancellationToken cancellation)
     {
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
-        var page = await topics.Keys.ReadLatestAsync<string, byte[]>(topics.Events, persistenceId, cancellation: cancellation)
+        var page = await topics.Keys.ReadLatestAsync<string, byte[]>(
+            topics.Events, persistenceId, cancellation: cancellation)
             .ConfigureAwait(false);
         var head = page.Records switch
         {

@@ -6,18 +6,30 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>Compares two values by what their JSON does not show: their classes, and all their fields, also private ones.</summary>
-/// <remarks>System.Text.Json walks the values, so collections and scalars mean the same here as in the stored JSON.</remarks>
+/// <summary>
+/// Compares two values by what their JSON does not show: their classes, and all their fields, also private ones.
+/// </summary>
+/// <remarks>
+/// System.Text.Json walks the values, so collections and scalars mean the same here as in the stored JSON.
+/// </remarks>
 internal static class FieldComparer
 {
-    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic
+        | BindingFlags.DeclaredOnly;
 
     private static readonly JsonSerializerOptions Options = new()
     {
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
         ReferenceHandler = ReferenceHandler.IgnoreCycles,
-        Converters = { new AsText<string>(text => text), new AsText<char>(char.ToString), new AsText<object>(GetClassName) },
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UseFields).WithAddedModifier(RejectMembersOfCollections),
+        Converters =
+        {
+            new AsText<string>(text => text),
+            new AsText<char>(char.ToString),
+            new AsText<object>(GetClassName),
+        },
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver()
+            .WithAddedModifier(UseFields)
+            .WithAddedModifier(RejectMembersOfCollections),
     };
 
     /// <returns>The path of a field that differs; null if there is none.</returns>
@@ -37,9 +49,11 @@ internal static class FieldComparer
     private static string? FindDifferingPath(JsonNode? left, JsonNode? right, string path) => (left, right) switch
     {
         (JsonObject members, JsonObject others) when members.Count == others.Count =>
-            members.Select(member => FindDifferingPath(member.Value, others[member.Key], $"{path}/{member.Key}")).FirstOrDefault(IsFound),
+            members.Select(member => FindDifferingPath(member.Value, others[member.Key], $"{path}/{member.Key}"))
+                .FirstOrDefault(IsFound),
         (JsonArray items, JsonArray others) when items.Count == others.Count =>
-            items.Select((item, index) => FindDifferingPath(item, others[index], $"{path}/{index}")).FirstOrDefault(IsFound),
+            items.Select((item, index) => FindDifferingPath(item, others[index], $"{path}/{index}"))
+                .FirstOrDefault(IsFound),
         _ => JsonNode.DeepEquals(left, right) ? null : path,
     };
 
@@ -82,7 +96,8 @@ internal static class FieldComparer
         var lost = GetComparedFields(type.Type).Select(found => found.Member).FirstOrDefault(IsPublicApplicationMember);
         if (lost is not null)
         {
-            throw new JsonException($"A {type.Type.Name} is stored as its items, without {lost.Name}. Move that member, or mark it [JsonIgnore].");
+            throw new JsonException(
+                $"A {type.Type.Name} is stored as its items, without {lost.Name}. Move that member, or mark it [JsonIgnore].");
         }
     }
 
@@ -92,17 +107,22 @@ internal static class FieldComparer
         return isPublic && member.DeclaringType!.Namespace?.Split('.') is not ["System", ..];
     }
 
-    /// <returns>Each field with its automatic property, or else with itself. Members that are ignored or have a converter are left out.</returns>
+    /// <returns>
+    /// Each field with its automatic property, or else with itself. Members that are ignored or have a converter are
+    /// left out.
+    /// </returns>
     private static IEnumerable<(FieldInfo Field, MemberInfo Member)> GetComparedFields(Type type)
     {
         for (var owner = type; owner is not null; owner = owner.BaseType)
         {
-            foreach (var field in owner.GetFields(Declared).Where(field => !field.FieldType.IsAssignableTo(typeof(Delegate))))
+            foreach (var field in owner.GetFields(Declared)
+                .Where(field => !field.FieldType.IsAssignableTo(typeof(Delegate))))
             {
                 MemberInfo? autoProperty = Array.Find(
                     owner.GetProperties(Declared), property => field.Name == $"<{property.Name}>k__BackingField");
                 var member = autoProperty ?? field;
-                var isIgnored = member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition == JsonIgnoreCondition.Always;
+                var isIgnored = member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
+                    == JsonIgnoreCondition.Always;
                 if (!isIgnored && !member.IsDefined(typeof(JsonConverterAttribute)))
                 {
                     yield return (field, member);
@@ -116,7 +136,8 @@ internal static class FieldComparer
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             throw new NotSupportedException("Fields are only written.");
 
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(EncodeText(value));
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(EncodeText(value));
 
         public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
             writer.WritePropertyName(EncodeText(value));

@@ -23,16 +23,21 @@ internal static class Headers
     public const string SerializerManifest = "akka.serializer.manifest";
 
     /// <summary>Throws for half of a surrogate pair, which the default encoding replaces in silence.</summary>
-    public static UTF8Encoding StrictUtf8 { get; } = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    public static UTF8Encoding StrictUtf8 { get; } =
+        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static KeyValuePair<string, byte[]?> Of(string name, string value) => new(name, StrictUtf8.GetBytes(value));
 
-    public static KeyValuePair<string, byte[]?> Of(string name, long value) => Of(name, value.ToString(CultureInfo.InvariantCulture));
+    public static KeyValuePair<string, byte[]?> Of(string name, long value) =>
+        Of(name, value.ToString(CultureInfo.InvariantCulture));
 
     public static string? GetText(this IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
         headers.LastOrDefault(header => header.Key == name).Value is { } value ? Encoding.UTF8.GetString(value) : null;
 
     /// <returns>Null if the header is missing or no number.</returns>
     public static long? GetNumber(this IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
-        long.TryParse(headers.GetText(name), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
+        long.TryParse(
+            headers.GetText(name), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
 }

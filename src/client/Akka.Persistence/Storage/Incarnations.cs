@@ -3,7 +3,10 @@ using Akka.Actor;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>What the journal and the snapshot store tell each other about one persistent actor. Akka's messages order their accesses.</summary>
+/// <summary>
+/// What the journal and the snapshot store tell each other about one persistent actor. Akka's messages order their
+/// accesses.
+/// </summary>
 internal sealed class Incarnation(string persistenceId)
 {
     public string PersistenceId => persistenceId;
@@ -11,14 +14,20 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>The deletion mark from before the actor's snapshot was loaded, until the replay begins.</summary>
     public long? DeletedTo { get; set; }
 
-    /// <summary>The last stored event that the actor has recovered or written, or 0; null if it uses another journal.</summary>
+    /// <summary>
+    /// The last stored event that the actor has recovered or written, or 0; null if it uses another journal.
+    /// </summary>
     /// <remarks>The actor's own number can be higher, because a rejected event uses one up.</remarks>
     public long? StoredTo { get; set; }
 
-    /// <summary>The number after the last one that was recovered, stored or rejected; null if the actor uses another journal.</summary>
+    /// <summary>
+    /// The number after the last one that was recovered, stored or rejected; null if the actor uses another journal.
+    /// </summary>
     public long? NextSequenceNr { get; set; }
 
-    /// <summary>The actor's number after its recovery. A snapshot or the deletion mark may be ahead of the events.</summary>
+    /// <summary>
+    /// The actor's number after its recovery. A snapshot or the deletion mark may be ahead of the events.
+    /// </summary>
     public long RecoveredTo { get; set; }
 
     public bool WasRejected(long sequenceNr) => sequenceNr > StoredTo && sequenceNr > RecoveredTo;

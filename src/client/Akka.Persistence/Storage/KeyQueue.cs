@@ -1,6 +1,8 @@
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>Runs the calls of each persistence id in their order, so that a restarted actor sees what it had begun to write.</summary>
+/// <summary>
+/// Runs the calls of each persistence id in their order, so that a restarted actor sees what it had begun to write.
+/// </summary>
 internal sealed class KeyQueue
 {
     private readonly Lock _lock = new();

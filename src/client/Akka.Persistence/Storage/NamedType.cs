@@ -6,7 +6,8 @@ namespace Milena.Akka.Persistence.Storage;
 /// <summary>A type that the application has added to the options, with its serde.</summary>
 internal abstract class NamedType
 {
-    public static NamedType Json(Type type, string name) => (NamedType)Activator.CreateInstance(typeof(NamedType<>).MakeGenericType(type), name)!;
+    public static NamedType Json(Type type, string name) =>
+        (NamedType)Activator.CreateInstance(typeof(NamedType<>).MakeGenericType(type), name)!;
 
     public abstract ValueTask PrepareAsync(object payload, string topic, CancellationToken cancellation);
 

@@ -6,7 +6,9 @@ using Milena.Client;
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>Turns events and snapshots into a value with the headers that tell its format, and back.</summary>
-/// <remarks>A type name in a record is only looked up among the added types. Akka's serializers resolve their own manifests.</remarks>
+/// <remarks>
+/// A type name in a record is only looked up among the added types. Akka's serializers resolve their own manifests.
+/// </remarks>
 internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions options)
 {
     /// <summary>Lets the serde fetch what <see cref="Write"/> needs, such as a schema from a registry.</summary>
@@ -22,7 +24,8 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
 
         if (!options.AkkaSerialization)
         {
-            throw new SerializationException($"The type {payload.GetType()} was not added to the options, and Akka's serialization is off.");
+            throw new SerializationException(
+                $"The type {payload.GetType()} was not added to the options, and Akka's serialization is off.");
         }
 
         var serializer = system.Serialization.FindSerializerFor(payload);
@@ -30,7 +33,11 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
         // With the transport, actor references get this system's address.
         var bytes = Serialization.WithTransport(system, () => serializer.ToBinary(payload));
         return new KeyRecord<byte[]>(
-            bytes, [Headers.Of(Headers.SerializerId, serializer.Identifier), Headers.Of(Headers.SerializerManifest, manifest)]);
+            bytes,
+            [
+                Headers.Of(Headers.SerializerId, serializer.Identifier),
+                Headers.Of(Headers.SerializerManifest, manifest),
+            ]);
     }
 
     /// <exception cref="SerializationException">The record cannot be read. The message says where it is.</exception>
@@ -38,15 +45,18 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
     {
         try
         {
-            return await DeserializeAsync(record, cancellation).ConfigureAwait(false) ?? throw new SerializationException("Its value is null.");
+            return await DeserializeAsync(record, cancellation).ConfigureAwait(false)
+                ?? throw new SerializationException("Its value is null.");
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
-            throw new SerializationException($"The record at offset {record.Offset} of {record.TopicPartition} cannot be read. {e.Message}", e);
+            throw new SerializationException(
+                $"The record at offset {record.Offset} of {record.TopicPartition} cannot be read. {e.Message}", e);
         }
     }
 
-    private async ValueTask<object?> DeserializeAsync(ConsumedRecord<string, byte[]> record, CancellationToken cancellation)
+    private async ValueTask<object?> DeserializeAsync(
+        ConsumedRecord<string, byte[]> record, CancellationToken cancellation)
     {
         if (record.Value is not { } bytes)
         {
@@ -55,17 +65,21 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
 
         if (record.Headers.GetText(Headers.TypeName) is { } name)
         {
-            var named = options.Find(name) ?? throw new SerializationException($"No type was added to the options as '{name}'.");
-            return await named.ReadAsync(bytes, new RecordPart(record.Topic, isKey: false, record.Headers), cancellation).ConfigureAwait(false);
+            var named = options.Find(name)
+                ?? throw new SerializationException($"No type was added to the options as '{name}'.");
+            return await named.ReadAsync(
+                bytes, new RecordPart(record.Topic, isKey: false, record.Headers), cancellation).ConfigureAwait(false);
         }
 
         var serializerId = record.Headers.GetNumber(Headers.SerializerId)
-            ?? throw new SerializationException($"It has neither the header {Headers.TypeName} nor {Headers.SerializerId}.");
+            ?? throw new SerializationException(
+                $"It has neither the header {Headers.TypeName} nor {Headers.SerializerId}.");
         if (!options.AkkaSerialization)
         {
             throw new SerializationException("It needs Akka's serialization, which is off.");
         }
 
-        return system.Serialization.Deserialize(bytes, checked((int)serializerId), record.Headers.GetText(Headers.SerializerManifest) ?? "");
+        return system.Serialization.Deserialize(
+            bytes, checked((int)serializerId), record.Headers.GetText(Headers.SerializerManifest) ?? "");
     }
 }

@@ -8,7 +8,10 @@ using Milena.Client;
 namespace Milena.Akka.Persistence.Storage;
 
 /// <summary>JSON of public properties and fields, for events that must come back whole in a recovery.</summary>
-/// <remarks>System.Text.Json writes members that it cannot set, and skips them in silence when it reads. So each value is read back first.</remarks>
+/// <remarks>
+/// System.Text.Json writes members that it cannot set, and skips them in silence when it reads. So each value is read
+/// back first.
+/// </remarks>
 internal sealed class PlainJson<T> : ISerde<T>
 {
     private readonly JsonSerializerOptions _options = new(JsonSerializerDefaults.Web)
@@ -22,9 +25,11 @@ internal sealed class PlainJson<T> : ISerde<T>
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(value, _options);
         var copy = Read(json);
-        // This also runs the getters of the copy, so that both values have filled the same caches when their fields are compared.
+        // This also runs the getters of the copy, so that both values have filled the same caches when their fields are
+        // compared.
         var copyJson = JsonSerializer.SerializeToUtf8Bytes(copy, _options);
-        if (!json.AsSpan().SequenceEqual(copyJson) && !JsonNode.DeepEquals(JsonNode.Parse(json), JsonNode.Parse(copyJson)))
+        if (!json.AsSpan().SequenceEqual(copyJson)
+            && !JsonNode.DeepEquals(JsonNode.Parse(json), JsonNode.Parse(copyJson)))
         {
             throw new JsonException(
                 $"A {typeof(T).Name} would not be read as it is written. "
@@ -42,7 +47,8 @@ internal sealed class PlainJson<T> : ISerde<T>
     }
 
     public T Read(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize<T>(bytes, _options) ?? throw new JsonException("The JSON is null, and a value was expected.");
+        JsonSerializer.Deserialize<T>(bytes, _options)
+        ?? throw new JsonException("The JSON is null, and a value was expected.");
 
     private static void UsePrivateSetters(JsonTypeInfo type)
     {

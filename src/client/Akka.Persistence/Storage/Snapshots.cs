@@ -5,10 +5,14 @@ using Milena.Model;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>Snapshots in the compacted topic: their bytes under <c>part/GUID/N</c>, and a list of them under <c>snapshots/ID</c>.</summary>
+/// <summary>
+/// Snapshots in the compacted topic: their bytes under <c>part/GUID/N</c>, and a list of them under
+/// <c>snapshots/ID</c>.
+/// </summary>
 /// <remarks>
-/// A snapshot exists while the list names it. Its parts are written before and deleted after the list changes, and are never overwritten. So a
-/// crash or a second incarnation cannot damage a snapshot. A crash between the two steps leaves unused parts behind.
+/// A snapshot exists while the list names it. Its parts are written before and deleted after the list changes, and are
+/// never overwritten. So a crash or a second incarnation cannot damage a snapshot. A crash between the two steps leaves
+/// unused parts behind.
 /// </remarks>
 internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions deletions, int maxSnapshots)
 {
@@ -26,7 +30,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         _queue.RunAsync(persistenceId, () => DeleteMatchingAsync(persistenceId, matches, cancellation));
 
     /// <returns>The matching snapshot with the highest sequence number; null if there is none.</returns>
-    public Task<SelectedSnapshot?> LoadAsync(Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) =>
+    public Task<SelectedSnapshot?> LoadAsync(
+        Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation) =>
         _queue.RunAsync(actor.PersistenceId, () => ReadLatestMatchingAsync(actor, matches, cancellation));
 
     private async Task WriteSnapshotAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellation)
@@ -42,13 +47,15 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
             // another actor system may have deleted those parts since.
             var entry = await WritePartsAsync(metadata, record, cancellation).ConfigureAwait(false);
             attempts.Add(entry);
-            isListed = await TryUpdateListAsync(metadata.PersistenceId, entries => InsertEntry(entries, entry), cancellation).ConfigureAwait(false);
+            isListed = await TryUpdateListAsync(
+                metadata.PersistenceId, entries => InsertEntry(entries, entry), cancellation).ConfigureAwait(false);
         }
 
         await DeletePartsAsync(attempts.SkipLast(1), cancellation).ConfigureAwait(false);
     }
 
-    private async Task DeleteMatchingAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation)
+    private async Task DeleteMatchingAsync(
+        string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation)
     {
         while (!await TryUpdateListAsync(persistenceId, RemoveMatching, cancellation).ConfigureAwait(false))
         {
@@ -58,7 +65,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         Entry[] RemoveMatching(Entry[] entries) => [.. entries.Where(entry => !matches(entry))];
     }
 
-    private async Task<SelectedSnapshot?> ReadLatestMatchingAsync(Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation)
+    private async Task<SelectedSnapshot?> ReadLatestMatchingAsync(
+        Incarnation actor, Func<Entry, bool> matches, CancellationToken cancellation)
     {
         var persistenceId = actor.PersistenceId;
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
@@ -75,12 +83,14 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
             if (entry == incomplete)
             {
-                throw new InvalidDataException($"The topic '{topics.State}' lacks a part of snapshot {entry.SequenceNr} of '{persistenceId}'.");
+                throw new InvalidDataException(
+                    $"The topic '{topics.State}' lacks a part of snapshot {entry.SequenceNr} of '{persistenceId}'.");
             }
 
             if (await ReadPartsAsync(entry, cancellation).ConfigureAwait(false) is { } record)
             {
-                var metadata = new SnapshotMetadata(persistenceId, entry.SequenceNr, new DateTime(entry.Ticks, DateTimeKind.Utc));
+                var metadata =
+                    new SnapshotMetadata(persistenceId, entry.SequenceNr, new DateTime(entry.Ticks, DateTimeKind.Utc));
                 var snapshot = await payloads.ReadAsync(record, cancellation).ConfigureAwait(false);
                 return new SelectedSnapshot(metadata, snapshot);
             }
@@ -96,20 +106,24 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     private Entry[] InsertEntry(Entry[] entries, Entry saved)
     {
-        // The late snapshot of an outdated incarnation must not displace a newer one, behind which the events may be deleted.
+        // The late snapshot of an outdated incarnation must not displace a newer one, behind which the events may be
+        // deleted.
         var newer = entries.Where(entry => entry.SequenceNr > saved.SequenceNr).ToList();
-        var older = entries.Where(entry => entry.SequenceNr < saved.SequenceNr).TakeLast(maxSnapshots - 1 - newer.Count);
+        var older = entries.Where(entry => entry.SequenceNr < saved.SequenceNr)
+            .TakeLast(maxSnapshots - 1 - newer.Count);
         return [.. older, saved, .. newer];
     }
 
-    private async Task<Entry> WritePartsAsync(SnapshotMetadata metadata, KeyRecord<byte[]> record, CancellationToken cancellation)
+    private async Task<Entry> WritePartsAsync(
+        SnapshotMetadata metadata, KeyRecord<byte[]> record, CancellationToken cancellation)
     {
         var parts = record.Value!.Chunk(PartBytes).DefaultIfEmpty([]).ToList();
         var entry = new Entry(metadata.SequenceNr, metadata.Timestamp.Ticks, Guid.NewGuid(), parts.Count);
         foreach (var (index, part) in parts.Index())
         {
             KeyRecord<byte[]>[] records = [record with { Value = part }];
-            await Keys.AppendRecordsAsync(topics.State, GetPartKey(entry, index), KeyVersion.None, records, cancellation: cancellation)
+            await Keys.AppendRecordsAsync(
+                topics.State, GetPartKey(entry, index), KeyVersion.None, records, cancellation: cancellation)
                 .ConfigureAwait(false);
         }
 
@@ -117,7 +131,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     }
 
     /// <returns>False if another actor system has changed the list meanwhile.</returns>
-    private async Task<bool> TryUpdateListAsync(string persistenceId, Func<Entry[], Entry[]> update, CancellationToken cancellation)
+    private async Task<bool> TryUpdateListAsync(
+        string persistenceId, Func<Entry[], Entry[]> update, CancellationToken cancellation)
     {
         var (before, version) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
         var after = update(before);
@@ -129,7 +144,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         try
         {
             var list = JsonSerializer.SerializeToUtf8Bytes(after, JsonSerializerOptions.Web);
-            await Keys.AppendAsync(topics.State, GetListKey(persistenceId), version, list, cancellation).ConfigureAwait(false);
+            await Keys.AppendAsync(topics.State, GetListKey(persistenceId), version, list, cancellation)
+                .ConfigureAwait(false);
         }
         catch (VersionConflictException)
         {
@@ -140,15 +156,18 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         return true;
     }
 
-    private Task<long[]> DeletePartsAsync(IEnumerable<Entry> entries, CancellationToken cancellation) => Task.WhenAll(entries
-        .SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => GetPartKey(entry, part)))
-        .Select(key => Keys.AppendAsync<string, byte[]>(topics.State, key, KeyVersion.Any, null, cancellation)));
+    private Task<long[]> DeletePartsAsync(IEnumerable<Entry> entries, CancellationToken cancellation) =>
+        Task.WhenAll(entries
+            .SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => GetPartKey(entry, part)))
+            .Select(key => Keys.AppendAsync<string, byte[]>(topics.State, key, KeyVersion.Any, null, cancellation)));
 
     /// <returns>The entries in the order of their sequence numbers.</returns>
-    private async Task<(Entry[] Entries, long Version)> ReadListAsync(string persistenceId, CancellationToken cancellation)
+    private async Task<(Entry[] Entries, long Version)> ReadListAsync(
+        string persistenceId, CancellationToken cancellation)
     {
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
-        var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, GetListKey(persistenceId), cancellation: cancellation).ConfigureAwait(false);
+        var page = await Keys.ReadLatestAsync<string, byte[]>(
+            topics.State, GetListKey(persistenceId), cancellation: cancellation).ConfigureAwait(false);
         var version = page.Records.Count == 0 ? KeyVersion.None : page.Version;
         if (page.Records is not [{ Value: { } list }])
         {
@@ -166,7 +185,8 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         ConsumedRecord<string, byte[]>? last = null;
         for (var part = 0; part < entry.Parts; part++)
         {
-            var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, GetPartKey(entry, part), cancellation: cancellation).ConfigureAwait(false);
+            var page = await Keys.ReadLatestAsync<string, byte[]>(
+                topics.State, GetPartKey(entry, part), cancellation: cancellation).ConfigureAwait(false);
             if (page.Records is not [{ Value: { } value } record])
             {
                 return null;

@@ -41,7 +41,8 @@ internal sealed class Store
 
     public Incarnations Incarnations { get; } = new();
 
-    public static Store OfPlugin(ActorSystem system, Config plugin) => Of(system, plugin.GetString("settings", PersistenceSection.Default));
+    public static Store OfPlugin(ActorSystem system, Config plugin) =>
+        Of(system, plugin.GetString("settings", PersistenceSection.Default));
 
     public static Store Of(ActorSystem system, string path) => system.WithExtension<Stores, StoresProvider>().ByPath
         .GetOrAdd(path, static (section, owner) => new Store(owner, section), (ExtendedActorSystem)system);

@@ -5,21 +5,28 @@ using Milena.Client;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>An event as a record: the key is its persistence id, the value is the event itself, and all else is in <see cref="Headers"/>.</summary>
+/// <summary>
+/// An event as a record: the key is its persistence id, the value is the event itself, and all else is in
+/// <see cref="Headers"/>.
+/// </summary>
 internal readonly struct StoredEvent(ConsumedRecord<string, byte[]> record)
 {
     public string PersistenceId => record.Key ?? throw CreateMalformedEventError("a key");
 
-    public long SequenceNr => record.Headers.GetNumber(Headers.SequenceNr) ?? throw CreateMalformedEventError($"the header {Headers.SequenceNr}");
+    public long SequenceNr =>
+        record.Headers.GetNumber(Headers.SequenceNr)
+        ?? throw CreateMalformedEventError($"the header {Headers.SequenceNr}");
 
     public long Version => record.Offset;
 
     public bool IsFirst => record.Headers.GetText(Headers.First) is not null;
 
     public IEnumerable<string> Tags =>
-        record.Headers.Where(header => header.Key == Headers.Tag).Select(header => Encoding.UTF8.GetString(header.Value ?? []));
+        record.Headers.Where(header => header.Key == Headers.Tag)
+            .Select(header => Encoding.UTF8.GetString(header.Value ?? []));
 
-    public static object GetPayload(IPersistentRepresentation persistent) => persistent.Payload is Tagged tagged ? tagged.Payload : persistent.Payload;
+    public static object GetPayload(IPersistentRepresentation persistent) =>
+        persistent.Payload is Tagged tagged ? tagged.Payload : persistent.Payload;
 
     public static KeyRecord<byte[]> Serialize(IPersistentRepresentation persistent, string topic, Payloads payloads)
     {
@@ -40,7 +47,8 @@ internal readonly struct StoredEvent(ConsumedRecord<string, byte[]> record)
         return record with { Headers = headers };
     }
 
-    public async ValueTask<IPersistentRepresentation> DeserializeAsync(Payloads payloads, CancellationToken cancellation) => new Persistent(
+    public async ValueTask<IPersistentRepresentation> DeserializeAsync(
+        Payloads payloads, CancellationToken cancellation) => new Persistent(
         await payloads.ReadAsync(record, cancellation).ConfigureAwait(false),
         SequenceNr,
         PersistenceId,

@@ -5,10 +5,14 @@ using Milena.Model;
 
 namespace Milena.Akka.Persistence.Storage;
 
-/// <summary>The topic of events and the compacted topic beside it. Creates them if they are missing, and checks them.</summary>
+/// <summary>
+/// The topic of events and the compacted topic beside it. Creates them if they are missing, and checks them.
+/// </summary>
 internal sealed class Topics(MilenaClient client, PersistenceOptions options)
 {
-    /// <summary>Leaves room in a key for the longest prefix in <see cref="State"/>, which is <c>snapshots/</c>.</summary>
+    /// <summary>
+    /// Leaves room in a key for the longest prefix in <see cref="State"/>, which is <c>snapshots/</c>.
+    /// </summary>
     private const int MaxIdBytes = KeyIndexes.MaxKeyBytes - 10;
 
     private static readonly Dictionary<string, string> EventTopicSettings = new()
@@ -19,7 +23,11 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
         ["retention.bytes"] = "-1",
     };
 
-    private static readonly Dictionary<string, string> StateTopicSettings = new() { [KeyIndexes.Setting] = "true", ["cleanup.policy"] = "compact" };
+    private static readonly Dictionary<string, string> StateTopicSettings = new()
+    {
+        [KeyIndexes.Setting] = "true",
+        ["cleanup.policy"] = "compact",
+    };
 
     private readonly Lock _lock = new();
     private Task<int[]>? _opening;
@@ -34,7 +42,9 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
 
     /// <summary>Must complete before the topics are used. After a failure, the next call tries again.</summary>
     /// <returns>The number of partitions of <see cref="Events"/>.</returns>
-    /// <exception cref="ClientException">A topic cannot be created, or has a setting with which it would lose data.</exception>
+    /// <exception cref="ClientException">
+    /// A topic cannot be created, or has a setting with which it would lose data.
+    /// </exception>
     public async ValueTask<int> OpenAsync(CancellationToken cancellation)
     {
         Task<int[]> opening;
@@ -43,7 +53,9 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
             if (_opening is null or { IsCompleted: true, IsCompletedSuccessfully: false })
             {
                 // Other callers share this task, so the first caller's token must not end it.
-                _opening = Task.WhenAll(EnsureTopicAsync(Events, EventTopicSettings, CancellationToken.None), EnsureTopicAsync(State, StateTopicSettings, CancellationToken.None));
+                _opening = Task.WhenAll(
+                    EnsureTopicAsync(Events, EventTopicSettings, CancellationToken.None),
+                    EnsureTopicAsync(State, StateTopicSettings, CancellationToken.None));
             }
 
             opening = _opening;
@@ -60,35 +72,53 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
         {
             OperationStatus.Done => OpenAsync(cancellation),
             OperationStatus.DestinationTooSmall =>
-                throw new ArgumentException($"A persistence id has at most {MaxIdBytes} bytes in UTF-8.", nameof(persistenceId)),
-            _ => throw new ArgumentException("The persistence id has half of a surrogate pair, which UTF-8 cannot hold.", nameof(persistenceId)),
+                throw new ArgumentException(
+                    $"A persistence id has at most {MaxIdBytes} bytes in UTF-8.", nameof(persistenceId)),
+            _ => throw new ArgumentException(
+                "The persistence id has half of a surrogate pair, which UTF-8 cannot hold.", nameof(persistenceId)),
         };
 
-    private async Task<int> EnsureTopicAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
+    private async Task<int> EnsureTopicAsync(
+        string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
         var admin = client.Admin;
         if (await StateTopics.FindAsync(admin, topic, cancellation).ConfigureAwait(false) is null)
         {
             var settings = new Dictionary<string, string>(required) { [KeyIndexes.ConditionalOnlySetting] = "true" };
-            await StateTopics.CreateAsync(admin, topic, options.Partitions, options.ReplicationFactor, settings, cancellation).ConfigureAwait(false);
+            await StateTopics.CreateAsync(
+                admin,
+                topic,
+                options.Partitions,
+                options.ReplicationFactor,
+                settings,
+                cancellation).ConfigureAwait(false);
         }
 
-        return await StateTopics.RetryWhileTopicUnknownAsync(() => ValidateTopicAsync(topic, required, cancellation), cancellation).ConfigureAwait(false);
+        return await StateTopics.RetryWhileTopicUnknownAsync(
+            () => ValidateTopicAsync(topic, required, cancellation), cancellation).ConfigureAwait(false);
     }
 
-    private async Task<int> ValidateTopicAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
+    private async Task<int> ValidateTopicAsync(
+        string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
-        var actual = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
+        var actual =
+            await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
         var missingSettings = required
-            .Where(setting => !setting.Value.Equals(actual.GetValueOrDefault(setting.Key)?.Value, StringComparison.OrdinalIgnoreCase))
+            .Where(
+                setting => !setting.Value.Equals(
+                    actual.GetValueOrDefault(setting.Key)?.Value, StringComparison.OrdinalIgnoreCase))
             .Select(setting => $"{setting.Key}={setting.Value}").ToList();
         if (missingSettings.Count > 0)
         {
-            throw new ClientException(ErrorCode.InvalidConfig, $"Akka.Persistence needs {string.Join(", ", missingSettings)} on the topic '{topic}'.");
+            throw new ClientException(
+                ErrorCode.InvalidConfig,
+                $"Akka.Persistence needs {string.Join(", ", missingSettings)} on the topic '{topic}'.");
         }
 
         // The client finds a new topic only when the broker that it asks knows it too.
-        await Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation).ConfigureAwait(false);
-        return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false)).Partitions.Count;
+        await Keys.ReadPageAsync<string, byte[]>(topic, topic, maxRecords: 0, cancellation: cancellation)
+            .ConfigureAwait(false);
+        return (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false))
+            .Partitions.Count;
     }
 }

@@ -9,12 +9,15 @@ namespace Milena.Client.Akka;
 
 /// <summary>The consumer of one running source: it fills inboxes, follows its group, commits, and leaves.</summary>
 /// <remarks>
-/// Shutdown order: the source stops emitting; the emitted records are processed, within <see cref="ConsumerSettings{TKey, TValue}.StopTimeout"/>;
-/// they are committed; the consumer leaves its group. After a failure, the second step is skipped.
+/// Shutdown order: the source stops emitting; the emitted records are processed, within
+/// <see cref="ConsumerSettings{TKey, TValue}.StopTimeout"/>; they are committed; the consumer leaves its group. After a
+/// failure, the second step is skipped.
 /// </remarks>
 internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumerControl
 {
-    /// <summary>How long reading waits for space in the inbox before it pauses the partitions. Rebalances are delayed meanwhile.</summary>
+    /// <summary>
+    /// How long reading waits for space in the inbox before it pauses the partitions. Rebalances are delayed meanwhile.
+    /// </summary>
     private static readonly TimeSpan MaxCapacityWait = TimeSpan.FromMilliseconds(200);
 
     private readonly ConsumerSettings<TKey, TValue> _settings;
@@ -40,12 +43,14 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     /// <param name="isCommittable">Whether the stream commits the records that it has processed.</param>
     /// <param name="isPartitioned">Whether each partition has an inbox of its own.</param>
-    public ConsumerSession(ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable, bool isPartitioned)
+    public ConsumerSession(
+        ConsumerSettings<TKey, TValue> settings, Subscription subscription, bool isCommittable, bool isPartitioned)
     {
         if (isCommittable && settings.Group is null)
         {
             throw new ArgumentException(
-                "A source without a group has nowhere to commit to: give the settings a group, or use a plain source.", nameof(settings));
+                "A source without a group has nowhere to commit to: give the settings a group, or use a plain source.",
+                nameof(settings));
         }
 
         _settings = settings;
@@ -53,7 +58,10 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         _isCommittable = isCommittable;
         _sharedInbox = isPartitioned ? null : CreateInbox();
         _consumer = settings.Client.CreateConsumer(
-            settings.Group, settings.Options with { AutoCommitInterval = TimeSpan.Zero }, settings.Keys, settings.Values);
+            settings.Group,
+            settings.Options with { AutoCommitInterval = TimeSpan.Zero },
+            settings.Keys,
+            settings.Values);
     }
 
     public Task IsShutdown => _closed.Task;
@@ -61,12 +69,17 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     public string? Group => _settings.Group;
 
     /// <summary>The inbox that all partitions share.</summary>
-    public RecordInbox<TKey, TValue> Inbox => _sharedInbox ?? throw new InvalidOperationException("Each partition has an inbox of its own.");
+    public RecordInbox<TKey, TValue> Inbox =>
+        _sharedInbox ?? throw new InvalidOperationException("Each partition has an inbox of its own.");
 
     /// <param name="attributes">Their supervision strategy decides about records that cannot be read.</param>
     /// <param name="opened">Called with each partition that this source is given.</param>
     /// <param name="stop">Ends the source: with an error, or null to complete it.</param>
-    public void Start(Attributes attributes, ILoggingAdapter log, Action<PartitionLease, RecordInbox<TKey, TValue>> opened, Action<Exception?> stop)
+    public void Start(
+        Attributes attributes,
+        ILoggingAdapter log,
+        Action<PartitionLease, RecordInbox<TKey, TValue>> opened,
+        Action<Exception?> stop)
     {
         lock (_startLock)
         {
@@ -121,7 +134,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
                 .ToDictionary(entry => entry.Lease, entry => entry.Offset!.Value);
             if (offsets.Count > 0)
             {
-                await _consumer.CommitAsync(offsets.ToDictionary(offset => offset.Key.Partition, offset => offset.Value), cancellation)
+                await _consumer.CommitAsync(
+                    offsets.ToDictionary(offset => offset.Key.Partition, offset => offset.Value), cancellation)
                     .ConfigureAwait(false);
                 foreach (var (lease, offset) in offsets)
                 {
@@ -146,7 +160,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         return new Hold(_commitLock);
     }
 
-    public bool IsHeld(PartitionLease lease) => !_isAbandoned && _leases.TryGetValue(lease.Partition, out var holder) && holder.Lease == lease;
+    public bool IsHeld(PartitionLease lease) =>
+        !_isAbandoned && _leases.TryGetValue(lease.Partition, out var holder) && holder.Lease == lease;
 
     public void Abandon(Exception error)
     {
@@ -226,14 +241,17 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         {
             var start = end;
             var first = records[start];
-            while (end < records.Length && records[end].Partition == first.Partition && records[end].Topic == first.Topic)
+            while (end < records.Length
+                && records[end].Partition == first.Partition
+                && records[end].Topic == first.Topic)
             {
                 end++;
             }
 
             if (_leases.TryGetValue(first.TopicPartition, out var holder))
             {
-                holder.Inbox.Add(holder.Lease, new ArraySegment<ConsumedRecord<TKey, TValue>>(records, start, end - start));
+                holder.Inbox.Add(
+                    holder.Lease, new ArraySegment<ConsumedRecord<TKey, TValue>>(records, start, end - start));
                 if (_sharedInbox is null)
                 {
                     // Pause only this partition; the others continue.
@@ -276,7 +294,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     private async Task OnPartitionsRevokedAsync(IReadOnlyCollection<TopicPartition> partitions, bool isLost)
     {
-        var revokedLeases = partitions.Select(partition => _leases.GetValueOrDefault(partition)).Where(holder => holder.Lease is not null).ToList();
+        var revokedLeases = partitions.Select(partition => _leases.GetValueOrDefault(partition))
+            .Where(holder => holder.Lease is not null)
+            .ToList();
         var allProcessed = Task.WhenAll(revokedLeases.Select(holder => holder.Lease.End()));
         foreach (var (lease, inbox) in revokedLeases)
         {
@@ -297,7 +317,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             await CommitQuietlyAsync([.. revokedLeases.Select(holder => holder.Lease)]).ConfigureAwait(false);
         }
 
-        // Wait for a commit that is under way, also of lost partitions. After a rejoin, the group would accept its offsets again.
+        // Wait for a commit that is under way, also of lost partitions. After a rejoin, the group would accept its
+        // offsets again.
         using (await HoldAsync().ConfigureAwait(false))
         {
             revokedLeases.ForEach(holder => _leases.TryRemove(holder.Lease.Partition, out _));
@@ -323,7 +344,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             {
                 if (failure is null)
                 {
-                    await WaitAtMostAsync(Task.WhenAny(allProcessed, _shutdownRequested.Task), _settings.StopTimeout).ConfigureAwait(false);
+                    await WaitAtMostAsync(Task.WhenAny(allProcessed, _shutdownRequested.Task), _settings.StopTimeout)
+                        .ConfigureAwait(false);
                 }
 
                 // Commit here, because manually assigned partitions are not revoked when the consumer leaves.
@@ -352,7 +374,10 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         }
         catch (Exception e) when (e is ClientException or ObjectDisposedException or OperationCanceledException)
         {
-            _log.Warning("Group {0}: offsets are not committed, and their records will be read again: {1}", _settings.Group, e.Message);
+            _log.Warning(
+                "Group {0}: offsets are not committed, and their records will be read again: {1}",
+                _settings.Group,
+                e.Message);
         }
     }
 

@@ -6,9 +6,13 @@ namespace Milena.Client.Akka;
 /// <summary>Emits the records of an inbox to a stream, one per pull.</summary>
 /// <param name="inbox">Read by nothing else meanwhile.</param>
 /// <param name="convert">Makes the element of a record.</param>
-/// <param name="ended">Called at the end with the error; null if there are no more records, or the stream was cancelled normally.</param>
+/// <param name="ended">
+/// Called at the end with the error; null if there are no more records, or the stream was cancelled normally.
+/// </param>
 internal class InboxLogic<TKey, TValue, TOut>(
-    SourceShape<TOut> shape, RecordInbox<TKey, TValue> inbox, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert,
+    SourceShape<TOut> shape,
+    RecordInbox<TKey, TValue> inbox,
+    Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert,
     Action<Exception?> ended) : SourceLogic<TOut>(shape, ended)
 {
     public override void PreStart()

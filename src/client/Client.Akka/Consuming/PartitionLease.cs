@@ -22,10 +22,13 @@ internal interface ILeaseCommitter
     Task AddToAsync(Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets);
 }
 
-/// <summary>A source's ownership of one partition. Tracks which records were emitted to the stream, and which of them were processed.</summary>
+/// <summary>
+/// A source's ownership of one partition. Tracks which records were emitted to the stream, and which of them were
+/// processed.
+/// </summary>
 /// <remarks>
-/// A partition that is assigned again gets a new lease. So an offset that is processed late cannot overwrite commits that other
-/// members made in between.
+/// A partition that is assigned again gets a new lease. So an offset that is processed late cannot overwrite commits
+/// that other members made in between.
 /// </remarks>
 internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter committer)
 {
@@ -40,7 +43,9 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
 
     public ILeaseCommitter Committer => committer;
 
-    /// <summary>The offset after the record that was emitted before the last one; 0 for none. For the source's thread only.</summary>
+    /// <summary>
+    /// The offset after the record that was emitted before the last one; 0 for none. For the source's thread only.
+    /// </summary>
     public long PreviousEndOffset { get; private set; }
 
     /// <summary>Whether no more records of the partition are emitted.</summary>

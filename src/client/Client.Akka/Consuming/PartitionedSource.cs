@@ -7,8 +7,8 @@ namespace Milena.Client.Akka;
 
 /// <summary>One source for each partition, which completes when the group takes the partition away.</summary>
 /// <remarks>
-/// If a partition's stream is cancelled without an error, a new source is emitted that continues after it. If one stream fails, all fail, because a
-/// new source would skip the record that failed.
+/// If a partition's stream is cancelled without an error, a new source is emitted that continues after it. If one
+/// stream fails, all fail, because a new source would skip the record that failed.
 /// </remarks>
 /// <param name="isCommittable">Whether the streams commit the records that they have processed.</param>
 /// <param name="convert">Makes the element of a record.</param>
@@ -20,10 +20,12 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
     public override SourceShape<(TopicPartition Partition, Source<TOut, IConsumerControl> Records)> Shape { get; } =
         new(new Outlet<(TopicPartition Partition, Source<TOut, IConsumerControl> Records)>("PartitionedSource.out"));
 
-    public override ILogicAndMaterializedValue<IConsumerControl> CreateLogicAndMaterializedValue(Attributes inheritedAttributes)
+    public override ILogicAndMaterializedValue<IConsumerControl> CreateLogicAndMaterializedValue(
+        Attributes inheritedAttributes)
     {
         var session = new ConsumerSession<TKey, TValue>(settings, subscription, isCommittable, isPartitioned: true);
-        return new LogicAndMaterializedValue<IConsumerControl>(new Logic(Shape, session, convert, inheritedAttributes), session);
+        return new LogicAndMaterializedValue<IConsumerControl>(
+            new Logic(Shape, session, convert, inheritedAttributes), session);
     }
 
     private sealed class Logic(
@@ -63,7 +65,8 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
             }
         }
 
-        private Source<TOut, IConsumerControl> CreatePartitionSource(PartitionLease lease, RecordInbox<TKey, TValue> inbox)
+        private Source<TOut, IConsumerControl> CreatePartitionSource(
+            PartitionLease lease, RecordInbox<TKey, TValue> inbox)
         {
             var ended = GetAsyncCallback<Exception?>(failure =>
             {
@@ -81,13 +84,17 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
     }
 
     private sealed class OnePartition(
-        RecordInbox<TKey, TValue> inbox, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert, Action<Exception?> ended,
+        RecordInbox<TKey, TValue> inbox,
+        Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert,
+        Action<Exception?> ended,
         IConsumerControl control)
         : GraphStageWithMaterializedValue<SourceShape<TOut>, IConsumerControl>
     {
         public override SourceShape<TOut> Shape { get; } = new(new Outlet<TOut>("OnePartition.out"));
 
-        public override ILogicAndMaterializedValue<IConsumerControl> CreateLogicAndMaterializedValue(Attributes inheritedAttributes) =>
-            new LogicAndMaterializedValue<IConsumerControl>(new InboxLogic<TKey, TValue, TOut>(Shape, inbox, convert, ended), control);
+        public override ILogicAndMaterializedValue<IConsumerControl> CreateLogicAndMaterializedValue(
+            Attributes inheritedAttributes) =>
+            new LogicAndMaterializedValue<IConsumerControl>(
+                new InboxLogic<TKey, TValue, TOut>(Shape, inbox, convert, ended), control);
     }
 }

@@ -2,10 +2,12 @@ using Milena.Model;
 
 namespace Milena.Client.Akka;
 
-/// <summary>Buffers records between the consumer and the source that emits them, for one partition or for all.</summary>
+/// <summary>
+/// Buffers records between the consumer and the source that emits them, for one partition or for all.
+/// </summary>
 /// <remarks>
-/// For back-pressure, partitions are paused while the inbox is full. The consumer is still polled, because only then does it take part in its group.
-/// So a stream that stalls for an hour remains a member.
+/// For back-pressure, partitions are paused while the inbox is full. The consumer is still polled, because only then
+/// does it take part in its group. So a stream that stalls for an hour remains a member.
 /// </remarks>
 /// <param name="capacity">How many records may wait. The last batch may exceed this.</param>
 /// <param name="pause">Pauses or resumes partitions.</param>
@@ -95,7 +97,8 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
 
     /// <summary>Accepts no more records.</summary>
     /// <param name="error">
-    /// The error that fails the source after it has emitted the remaining records. Null discards these records, and completes the source.
+    /// The error that fails the source after it has emitted the remaining records. Null discards these records, and
+    /// completes the source.
     /// </param>
     public void End(Exception? error)
     {

@@ -13,14 +13,18 @@ internal sealed class RecordSource<TKey, TValue, TOut>(
 {
     public override SourceShape<TOut> Shape { get; } = new(new Outlet<TOut>("RecordSource.out"));
 
-    public override ILogicAndMaterializedValue<IConsumerControl> CreateLogicAndMaterializedValue(Attributes inheritedAttributes)
+    public override ILogicAndMaterializedValue<IConsumerControl> CreateLogicAndMaterializedValue(
+        Attributes inheritedAttributes)
     {
         var session = new ConsumerSession<TKey, TValue>(settings, subscription, isCommittable, isPartitioned: false);
-        return new LogicAndMaterializedValue<IConsumerControl>(new Logic(Shape, session, convert, inheritedAttributes), session);
+        return new LogicAndMaterializedValue<IConsumerControl>(
+            new Logic(Shape, session, convert, inheritedAttributes), session);
     }
 
     private sealed class Logic(
-        SourceShape<TOut> shape, ConsumerSession<TKey, TValue> session, Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert,
+        SourceShape<TOut> shape,
+        ConsumerSession<TKey, TValue> session,
+        Func<PartitionLease, ConsumedRecord<TKey, TValue>, TOut> convert,
         Attributes attributes)
         : InboxLogic<TKey, TValue, TOut>(shape, session.Inbox, convert, session.End)
     {

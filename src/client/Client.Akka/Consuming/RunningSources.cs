@@ -5,12 +5,14 @@ using Akka.Streams;
 namespace Milena.Client.Akka;
 
 /// <summary>
-/// The running sources of an actor system. They leave their groups before the system terminates, so that the next reader need not wait
-/// for a session timeout.
+/// The running sources of an actor system. They leave their groups before the system terminates, so that the next
+/// reader need not wait for a session timeout.
 /// </summary>
 internal sealed class RunningSources : IExtension
 {
-    /// <summary>The part of the shutdown phase, 5 s by default, in which streams may finish. The rest is for leaving the groups.</summary>
+    /// <summary>
+    /// The part of the shutdown phase, 5 s by default, in which streams may finish. The rest is for leaving the groups.
+    /// </summary>
     private const double DrainShare = 0.6;
 
     private readonly HashSet<IConsumerControl> _running = [];
@@ -23,7 +25,8 @@ internal sealed class RunningSources : IExtension
         shutdown.AddTask(CoordinatedShutdown.PhaseServiceStop, "milena-sources", StopAllAsync);
     }
 
-    public static RunningSources Of(IMaterializer materializer) => ((ActorMaterializer)materializer).System.WithExtension<RunningSources, Provider>();
+    public static RunningSources Of(IMaterializer materializer) =>
+        ((ActorMaterializer)materializer).System.WithExtension<RunningSources, Provider>();
 
     public async void Add(IConsumerControl source)
     {

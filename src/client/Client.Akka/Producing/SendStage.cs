@@ -6,11 +6,12 @@ namespace Milena.Client.Akka;
 
 /// <summary>Sends the records of each message, and emits the messages in their order.</summary>
 /// <remarks>
-/// Only the oldest message is awaited. Records are acknowledged in batches, so the following messages are usually complete too. <c>SelectAsync</c>
-/// would wake the stream for each one, at three times the CPU time.
+/// Only the oldest message is awaited. Records are acknowledged in batches, so the following messages are usually
+/// complete too. <c>SelectAsync</c> would wake the stream for each one, at three times the CPU time.
 /// </remarks>
 /// <param name="parallelism">How many messages are in progress.</param>
-internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
+internal sealed class SendStage<TKey, TValue, TPassThrough>(
+    int parallelism, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
     : GraphStage<FlowShape<ProducerMessage<TKey, TValue, TPassThrough>, ProducerResult<TKey, TValue, TPassThrough>>>
 {
     private readonly Inlet<ProducerMessage<TKey, TValue, TPassThrough>> _in = new("Send.in");
@@ -104,7 +105,9 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
         private readonly RecordPosition[] _positions;
         private int _completedCount;
 
-        public Sending(ProducerMessage<TKey, TValue, TPassThrough> message, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
+        public Sending(
+            ProducerMessage<TKey, TValue, TPassThrough> message,
+            Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
         {
             _message = message;
             _records = new ValueTask<RecordPosition>[message.Records.Count];
@@ -128,7 +131,9 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
 
         public ProducerResult<TKey, TValue, TPassThrough> Result => new(_message, _positions);
 
-        /// <param name="wake">If the result is true, this is called once when the method should be called again.</param>
+        /// <param name="wake">
+        /// If the result is true, this is called once when the method should be called again.
+        /// </param>
         public bool IsInProgress(Action wake)
         {
             for (; _completedCount < _records.Length && Error is null; _completedCount++)

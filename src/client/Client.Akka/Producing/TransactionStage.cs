@@ -4,8 +4,14 @@ using Akka.Streams.Stage;
 
 namespace Milena.Client.Akka;
 
-/// <summary>Writes one batch of messages at a time with a <see cref="TransactionWriter{TKey, TValue}"/>, and emits the committed ones.</summary>
-/// <remarks>Every error fails the stage, whatever the supervision strategy says: the next commit would skip the records of a failed batch.</remarks>
+/// <summary>
+/// Writes one batch of messages at a time with a <see cref="TransactionWriter{TKey, TValue}"/>, and emits the committed
+/// ones.
+/// </summary>
+/// <remarks>
+/// Every error fails the stage, whatever the supervision strategy says: the next commit would skip the records of a
+/// failed batch.
+/// </remarks>
 internal sealed class TransactionStage<TKey, TValue>(Func<TransactionWriter<TKey, TValue>> createWriter)
     : GraphStage<FlowShape<IEnumerable<ProducerMessage<TKey, TValue, PartitionOffset>>, List<ProducerResult<TKey, TValue, PartitionOffset>>>>
 {

@@ -1,24 +1,32 @@
 namespace Milena.Client.Akka;
 
-/// <summary>Commits the records of messages together with the offsets that they were made of. For one caller at a time.</summary>
+/// <summary>
+/// Commits the records of messages together with the offsets that they were made of. For one caller at a time.
+/// </summary>
 /// <remarks>
-/// No transaction stays open between two calls, and a source gives up no partition during a call. So a message is either committed before its
-/// partition moves, or it is dropped, and the partition's next reader makes it again.
+/// No transaction stays open between two calls, and a source gives up no partition during a call. So a message is
+/// either committed before its partition moves, or it is dropped, and the partition's next reader makes it again.
 /// </remarks>
 /// <param name="transactionalId">Null for an id that no other producer has.</param>
-internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerde<TKey> keys, ISerde<TValue> values, string? transactionalId)
+internal sealed class TransactionWriter<TKey, TValue>(
+    MilenaClient client, ISerde<TKey> keys, ISerde<TValue> values, string? transactionalId)
     : IAsyncDisposable
 {
     private Producer? _producer;
 
     /// <returns>The messages that were committed.</returns>
-    /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown. The sources fail with it.</exception>
-    /// <exception cref="InvalidOperationException">A record of a partition is missing, repeated or out of order.</exception>
+    /// <exception cref="ClientException">
+    /// The transaction has failed, or its outcome is unknown. The sources fail with it.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// A record of a partition is missing, repeated or out of order.
+    /// </exception>
     public async Task<List<ProducerResult<TKey, TValue, PartitionOffset>>> WriteAsync(
         IEnumerable<ProducerMessage<TKey, TValue, PartitionOffset>> messages)
     {
         var results = new List<ProducerResult<TKey, TValue, PartitionOffset>>();
-        // Messages may come from merged sources. Each source has a place in its group, and so a transaction, of its own.
+        // Messages may come from merged sources. Each source has a place in its group, and so a transaction, of its
+        // own.
         var sources = messages.GroupBy(message => message.PassThrough.Lease.Committer).ToList();
         try
         {
@@ -35,7 +43,8 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
         }
         catch (Exception e)
         {
-            // A stream may restart its sink alone. The sources must not go on, or the next commit would skip these messages.
+            // A stream may restart its sink alone. The sources must not go on, or the next commit would skip these
+            // messages.
             sources.ForEach(sourceMessages => sourceMessages.Key.Abandon(e));
             throw;
         }
@@ -45,13 +54,17 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private static Dictionary<PartitionLease, CommittedOffset> CollectOffsetsToCommit(IEnumerable<PartitionOffset> positions)
+    private static Dictionary<PartitionLease, CommittedOffset> CollectOffsetsToCommit(
+        IEnumerable<PartitionOffset> positions)
     {
         var offsets = new Dictionary<PartitionLease, CommittedOffset>();
         foreach (var position in positions)
         {
-            // The sink cannot tell a record that is filtered out from one that is late or lost, so a commit may pass neither.
-            var end = offsets.TryGetValue(position.Lease, out var next) ? next.Offset : position.Lease.CommittedEndOffset;
+            // The sink cannot tell a record that is filtered out from one that is late or lost, so a commit may pass
+            // neither.
+            var end = offsets.TryGetValue(position.Lease, out var next)
+                ? next.Offset
+                : position.Lease.CommittedEndOffset;
             if (position.PreviousEndOffset != end)
             {
                 throw CreateOutOfOrderError(position, end);
@@ -89,7 +102,9 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
         await using var transaction = await producer.BeginTransactionAsync().ConfigureAwait(false);
         var sending = messages.ConvertAll(message => Task.WhenAll(message.Records.Select(SendRecordAsync)));
         var positions = await Task.WhenAll(sending).ConfigureAwait(false);
-        await source.AddToAsync(transaction, offsets.ToDictionary(offset => offset.Key.Partition, offset => offset.Value)).ConfigureAwait(false);
+        await source.AddToAsync(
+            transaction,
+            offsets.ToDictionary(offset => offset.Key.Partition, offset => offset.Value)).ConfigureAwait(false);
         await transaction.CommitAsync().ConfigureAwait(false);
         foreach (var (lease, offset) in offsets)
         {
@@ -98,10 +113,16 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
             lease.MarkProcessed(offset);
         }
 
-        return [.. messages.Zip(positions, (message, written) => new ProducerResult<TKey, TValue, PartitionOffset>(message, written))];
+        return
+        [
+            .. messages.Zip(
+                positions, (message, written) => new ProducerResult<TKey, TValue, PartitionOffset>(message, written)),
+        ];
 
         Task<RecordPosition> SendRecordAsync(ProducerRecord<TKey, TValue> record) => producer
-            .SendAsync(record.Topic, record.Key, record.Value, keys, values, record.Headers, record.Partition, record.Timestamp)
+            .SendAsync(
+                record.Topic, record.Key, record.Value, keys, values, record.Headers, record.Partition,
+                record.Timestamp)
             .AsTask();
     }
 }

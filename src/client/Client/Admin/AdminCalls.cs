@@ -4,7 +4,8 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Executes admin calls: groups the entities by the broker that is responsible for them, and retries those whose error is temporary.
+/// Executes admin calls: groups the entities by the broker that is responsible for them, and retries those whose error
+/// is temporary.
 /// </summary>
 internal sealed class AdminCalls(ClusterLink cluster)
 {
@@ -19,7 +20,8 @@ internal sealed class AdminCalls(ClusterLink cluster)
     /// <param name="route">Finds the brokers to ask. Called again for each attempt.</param>
     /// <param name="send">Sends a request to one broker, and records the result for each of its entities.</param>
     /// <param name="changes">
-    /// Whether the call changes state. A retry may then fail because an earlier attempt succeeded, and the error message says so.
+    /// Whether the call changes state. A retry may then fail because an earlier attempt succeeded, and the error
+    /// message says so.
     /// </param>
     public async Task<Results<TKey, TValue>> ForEachAsync<TKey, TValue>(
         string action, IEnumerable<TKey> keys, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> send,
@@ -43,16 +45,23 @@ internal sealed class AdminCalls(ClusterLink cluster)
             }
 
             var timeout = remaining < cluster.Options.RequestTimeout ? remaining : cluster.Options.RequestTimeout;
-            await RunAttemptAsync(pending, route, send, isFirst: attempt == 1, timeout, cancellation).ConfigureAwait(false);
+            await RunAttemptAsync(pending, route, send, isFirst: attempt == 1, timeout, cancellation)
+                .ConfigureAwait(false);
         }
 
         return pending.Results;
     }
 
-    /// <summary>Executes a call about the whole cluster, or about entities that are known only from the response.</summary>
+    /// <summary>
+    /// Executes a call about the whole cluster, or about entities that are known only from the response.
+    /// </summary>
     /// <exception cref="ClientException">The cluster refuses, or does not respond in time.</exception>
     public async Task<T> OnceAsync<T>(
-        string action, AdminRoute<string> route, Func<AdminRequest<string, T>, Task> send, CancellationToken cancellation, bool changes = false) =>
+        string action,
+        AdminRoute<string> route,
+        Func<AdminRequest<string, T>, Task> send,
+        CancellationToken cancellation,
+        bool changes = false) =>
         (await ForEachAsync(action, [""], route, send, cancellation, changes).ConfigureAwait(false))[""];
 
     /// <summary>The brokers that are alive now.</summary>
@@ -66,15 +75,22 @@ internal sealed class AdminCalls(ClusterLink cluster)
         },
         cancellation);
 
-    /// <summary>Asks every broker for data that only it has, such as the groups that it coordinates, and combines the results.</summary>
-    /// <exception cref="ClientException">A broker does not respond. An incomplete list is not returned, because it would look complete.</exception>
-    public async Task<List<T>> GatherAsync<T>(string action, Func<AdminRequest<int, List<T>>, Task> send, CancellationToken cancellation)
+    /// <summary>
+    /// Asks every broker for data that only it has, such as the groups that it coordinates, and combines the results.
+    /// </summary>
+    /// <exception cref="ClientException">
+    /// A broker does not respond. An incomplete list is not returned, because it would look complete.
+    /// </exception>
+    public async Task<List<T>> GatherAsync<T>(
+        string action, Func<AdminRequest<int, List<T>>, Task> send, CancellationToken cancellation)
     {
         while (true)
         {
             var brokers = await ListBrokersAsync(cancellation).ConfigureAwait(false);
-            var results = await ForEachAsync(action, brokers, Routes.Broker<int>(broker => broker), send, cancellation).ConfigureAwait(false);
-            // If a broker has left, start over: other brokers take over its groups and transactions, and may have responded before they did.
+            var results = await ForEachAsync(action, brokers, Routes.Broker<int>(broker => broker), send, cancellation)
+                .ConfigureAwait(false);
+            // If a broker has left, start over: other brokers take over its groups and transactions, and may have
+            // responded before they did.
             if (!results.Errors.Values.Any(error => error.Code == ErrorCode.BrokerNotAvailable))
             {
                 results.ThrowIfFailed();
@@ -84,19 +100,23 @@ internal sealed class AdminCalls(ClusterLink cluster)
     }
 
     /// <summary>The partitions of all topics that this client may see.</summary>
-    public Task<IReadOnlyList<TopicPartition>> ListPartitionsAsync(CancellationToken cancellation) => OnceAsync<IReadOnlyList<TopicPartition>>(
-        "list the partitions",
-        Routes.Any,
-        async request =>
-        {
-            var topics = await Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
-            var partitions = topics.Values.SelectMany(
-                topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name!, partition.PartitionIndex)));
-            request.Settle("", ErrorCode.None, null, [.. partitions]);
-        },
-        cancellation);
+    public Task<IReadOnlyList<TopicPartition>> ListPartitionsAsync(CancellationToken cancellation) =>
+        OnceAsync<IReadOnlyList<TopicPartition>>(
+            "list the partitions",
+            Routes.Any,
+            async request =>
+            {
+                var topics = await Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
+                var partitions = topics.Values.SelectMany(
+                    topic => topic.Partitions.Select(
+                        partition => new TopicPartition(topic.Name!, partition.PartitionIndex)));
+                request.Settle("", ErrorCode.None, null, [.. partitions]);
+            },
+            cancellation);
 
-    /// <summary>Makes later calls retry "unknown topic" errors for this topic for a while, because not all brokers know it yet.</summary>
+    /// <summary>
+    /// Makes later calls retry "unknown topic" errors for this topic for a while, because not all brokers know it yet.
+    /// </summary>
     public void TopicChanged(string topic)
     {
         foreach (var (known, changedAt) in _newTopics)
@@ -114,14 +134,19 @@ internal sealed class AdminCalls(ClusterLink cluster)
     public void OnTopicDeleting(string topic) => _newTopics.TryRemove(topic, out _);
 
     private async Task RunAttemptAsync<TKey, TValue>(
-        PendingKeys<TKey, TValue> pending, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> send, bool isFirst, TimeSpan timeout,
+        PendingKeys<TKey, TValue> pending,
+        AdminRoute<TKey> route,
+        Func<AdminRequest<TKey, TValue>, Task> send,
+        bool isFirst,
+        TimeSpan timeout,
         CancellationToken cancellation)
         where TKey : notnull
     {
         IEnumerable<BrokerBatch<TKey>> batches;
         try
         {
-            // Refresh the metadata before a retry: the last attempt may have failed because a leader, coordinator or broker has changed.
+            // Refresh the metadata before a retry: the last attempt may have failed because a leader, coordinator or
+            // broker has changed.
             if (!isFirst || cluster.View.Brokers.Count == 0 || cluster.IsStale)
             {
                 await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
@@ -135,11 +160,15 @@ internal sealed class AdminCalls(ClusterLink cluster)
             return;
         }
 
-        await Task.WhenAll(batches.Select(batch => SendBatchAsync(pending, batch, send, timeout, cancellation))).ConfigureAwait(false);
+        await Task.WhenAll(batches.Select(batch => SendBatchAsync(pending, batch, send, timeout, cancellation)))
+            .ConfigureAwait(false);
     }
 
     private async Task SendBatchAsync<TKey, TValue>(
-        PendingKeys<TKey, TValue> pending, BrokerBatch<TKey> batch, Func<AdminRequest<TKey, TValue>, Task> send, TimeSpan timeout,
+        PendingKeys<TKey, TValue> pending,
+        BrokerBatch<TKey> batch,
+        Func<AdminRequest<TKey, TValue>, Task> send,
+        TimeSpan timeout,
         CancellationToken cancellation)
         where TKey : notnull
     {
@@ -148,7 +177,8 @@ internal sealed class AdminCalls(ClusterLink cluster)
         try
         {
             var connection = await cluster.ConnectAsync(batch.Broker, batch.Use, cancellation).ConfigureAwait(false);
-            request = new AdminRequest<TKey, TValue>(pending, batch.Keys, batch.Broker, connection, timeout, cancellation);
+            request = new AdminRequest<TKey, TValue>(
+                pending, batch.Keys, batch.Broker, connection, timeout, cancellation);
             pending.BeginAttempt(keys);
             await send(request).ConfigureAwait(false);
             pending.EndAttempt(keys, batch.Broker);
@@ -162,10 +192,12 @@ internal sealed class AdminCalls(ClusterLink cluster)
 
             pending.Postpone(keys, e.Message, wasSent: request is { WasSent: true });
         }
-        catch (Exception e) when (e is NotSupportedException or InvalidOperationException and not ObjectDisposedException)
+        catch (Exception e)
+            when (e is NotSupportedException or InvalidOperationException and not ObjectDisposedException)
         {
             // InvalidOperationException means that the request has a field that the negotiated version cannot carry.
-            pending.FailPending(keys, ErrorCode.UnsupportedVersion, $"Broker {batch.Broker} cannot do that: {e.Message}");
+            pending.FailPending(
+                keys, ErrorCode.UnsupportedVersion, $"Broker {batch.Broker} cannot do that: {e.Message}");
         }
     }
 
@@ -179,6 +211,8 @@ internal sealed class AdminCalls(ClusterLink cluster)
             ConfigResource { Type: ConfigResourceType.Topic } resource => resource.Name,
             _ => null,
         };
-        return topic is not null && _newTopics.TryGetValue(topic, out var changedAt) && cluster.Options.Time.GetElapsedTime(changedAt) <= TopicPropagationTime;
+        return topic is not null
+            && _newTopics.TryGetValue(topic, out var changedAt)
+            && cluster.Options.Time.GetElapsedTime(changedAt) <= TopicPropagationTime;
     }
 }

@@ -6,7 +6,11 @@ namespace Milena.Client;
 
 /// <summary>One attempt of a call: a broker, and the entities that are requested from it.</summary>
 internal sealed class AdminRequest<TKey, TValue>(
-    PendingKeys<TKey, TValue> pending, IReadOnlyList<TKey> keys, int broker, IBrokerConnection connection, TimeSpan timeout,
+    PendingKeys<TKey, TValue> pending,
+    IReadOnlyList<TKey> keys,
+    int broker,
+    IBrokerConnection connection,
+    TimeSpan timeout,
     CancellationToken cancellation)
     where TKey : notnull
 {
@@ -14,7 +18,10 @@ internal sealed class AdminRequest<TKey, TValue>(
 
     public int Broker { get; } = broker;
 
-    /// <summary>The timeout sent to the broker. It is slightly shorter than the client's own, so that the broker can report the timeout.</summary>
+    /// <summary>
+    /// The timeout sent to the broker. It is slightly shorter than the client's own, so that the broker can report the
+    /// timeout.
+    /// </summary>
     public int TimeoutMs { get; } = (int)(timeout.TotalMilliseconds * 0.9);
 
     /// <summary>Whether a request was sent. It may then take effect even if no response arrives.</summary>

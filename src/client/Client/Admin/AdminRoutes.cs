@@ -3,13 +3,17 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Finds the brokers that are responsible for the entities without a result. It may fail some entities itself.</summary>
+/// <summary>
+/// Finds the brokers that are responsible for the entities without a result. It may fail some entities itself.
+/// </summary>
 /// <exception cref="IOException">The broker that would provide this information cannot be reached now.</exception>
-internal delegate Task<IEnumerable<BrokerBatch<TKey>>> AdminRoute<TKey>(PendingKeys<TKey> open, CancellationToken cancellation)
+internal delegate Task<IEnumerable<BrokerBatch<TKey>>> AdminRoute<TKey>(
+    PendingKeys<TKey> open, CancellationToken cancellation)
     where TKey : notnull;
 
 /// <summary>A broker and the entities that are requested from it.</summary>
-internal readonly record struct BrokerBatch<TKey>(int Broker, IReadOnlyList<TKey> Keys, ConnectionUse Use = ConnectionUse.Administration);
+internal readonly record struct BrokerBatch<TKey>(
+    int Broker, IReadOnlyList<TKey> Keys, ConnectionUse Use = ConnectionUse.Administration);
 
 /// <summary>The key type of a FindCoordinator request.</summary>
 internal enum CoordinatorKind : sbyte
@@ -67,7 +71,8 @@ internal sealed class AdminRoutes(ClusterLink cluster)
     {
         var keys = open.Open.ToLookup(idOf);
         var coordinatorByKey = new Dictionary<TKey, int>();
-        foreach (var coordinator in await FindCoordinatorsAsync(kind, [.. keys.Select(key => key.Key)], cancellation).ConfigureAwait(false))
+        foreach (var coordinator in await FindCoordinatorsAsync(kind, [.. keys.Select(key => key.Key)], cancellation)
+            .ConfigureAwait(false))
         {
             foreach (var key in keys[coordinator.Key])
             {
@@ -89,7 +94,8 @@ internal sealed class AdminRoutes(ClusterLink cluster)
     public AdminRoute<TKey> Leader<TKey>(Func<TKey, TopicPartition> partitionOf)
         where TKey : notnull => async (open, cancellation) =>
     {
-        var topics = await FindTopicsAsync([.. open.Open.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
+        var topics = await FindTopicsAsync(
+            [.. open.Open.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
         var leaderByKey = new Dictionary<TKey, int>();
         foreach (var key in open.Open)
         {
@@ -134,21 +140,26 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         return response.Message.Topics.Where(topic => topic.Name is not null).ToDictionary(topic => topic.Name!);
     }
 
-    private static Task<IEnumerable<BrokerBatch<TKey>>> RouteAllToBroker<TKey>(int broker, PendingKeys<TKey> open, ConnectionUse use)
-        where TKey : notnull => Task.FromResult<IEnumerable<BrokerBatch<TKey>>>([new BrokerBatch<TKey>(broker, open.Open, use)]);
+    private static Task<IEnumerable<BrokerBatch<TKey>>> RouteAllToBroker<TKey>(
+        int broker, PendingKeys<TKey> open, ConnectionUse use)
+        where TKey : notnull =>
+            Task.FromResult<IEnumerable<BrokerBatch<TKey>>>([new BrokerBatch<TKey>(broker, open.Open, use)]);
 
-    private static IEnumerable<BrokerBatch<TKey>> GroupByBroker<TKey>(IEnumerable<TKey> keys, Func<TKey, int> brokerOf) =>
+    private static IEnumerable<BrokerBatch<TKey>> GroupByBroker<TKey>(
+        IEnumerable<TKey> keys, Func<TKey, int> brokerOf) =>
         [.. keys.GroupBy(brokerOf).Select(ofBroker => new BrokerBatch<TKey>(ofBroker.Key, [.. ofBroker]))];
 
     private bool IsUnknownBroker(int? broker) => broker is { } id && !cluster.View.Brokers.ContainsKey(id);
 
-    private int PickAnyBroker() => cluster.GetCandidateBrokers().FirstOrDefault()?.Id ?? throw new IOException("No broker is known.");
+    private int PickAnyBroker() =>
+        cluster.GetCandidateBrokers().FirstOrDefault()?.Id ?? throw new IOException("No broker is known.");
 
     private async Task<List<FindCoordinatorResponse.Coordinator>> FindCoordinatorsAsync(
         CoordinatorKind kind, List<string> ids, CancellationToken cancellation)
     {
         var broker = PickAnyBroker();
-        var connection = await cluster.ConnectAsync(broker, ConnectionUse.Administration, cancellation).ConfigureAwait(false);
+        var connection =
+            await cluster.ConnectAsync(broker, ConnectionUse.Administration, cancellation).ConfigureAwait(false);
         if (connection.VersionOf(ApiKey.FindCoordinator) >= FirstVersionWithBatchedCoordinators)
         {
             var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, CoordinatorKeys = ids };
@@ -164,7 +175,13 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             using var response = await connection.AskAsync<FindCoordinatorResponse>(
                 ApiKey.FindCoordinator, request, cluster.Options.RequestTimeout, cancellation).ConfigureAwait(false);
             coordinators.Add(
-                new() { Key = id, NodeId = response.Message.NodeId, ErrorCode = response.Message.ErrorCode, ErrorMessage = response.Message.ErrorMessage });
+                new()
+                {
+                    Key = id,
+                    NodeId = response.Message.NodeId,
+                    ErrorCode = response.Message.ErrorCode,
+                    ErrorMessage = response.Message.ErrorMessage,
+                });
         }
 
         return coordinators;

@@ -9,10 +9,14 @@ public static class ClusterAdministration
     extension(AdminClient admin)
     {
         /// <summary>The brokers of the cluster.</summary>
-        /// <param name="includeFenced">Whether to include fenced brokers, which do not respond to the controller (Kafka 4.0).</param>
+        /// <param name="includeFenced">
+        /// Whether to include fenced brokers, which do not respond to the controller (Kafka 4.0).
+        /// </param>
         /// <param name="includeAuthorizedOperations">Whether to ask what this client may do with the cluster.</param>
         public Task<ClusterDescription> DescribeClusterAsync(
-            bool includeFenced = false, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
+            bool includeFenced = false,
+            bool includeAuthorizedOperations = false,
+            CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<ClusterDescription>(
                 "describe the cluster",
                 admin.Calls.Routes.Any,
@@ -41,13 +45,16 @@ public static class ClusterAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    var response = await request.RequestAsync(new UnregisterBrokerRequest { BrokerId = broker }).ConfigureAwait(false);
+                    var response = await request.RequestAsync(new UnregisterBrokerRequest { BrokerId = broker })
+                        .ConfigureAwait(false);
                     request.Settle("", response.ErrorCode, response.ErrorMessage, true);
                 },
                 cancellation,
                 changes: true);
 
-        /// <summary>The levels of the features, such as <c>metadata.version</c>, by which the nodes agree on formats.</summary>
+        /// <summary>
+        /// The levels of the features, such as <c>metadata.version</c>, by which the nodes agree on formats.
+        /// </summary>
         public Task<FeatureDescription> DescribeFeaturesAsync(CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<FeatureDescription>(
                 "describe the features",
@@ -66,9 +73,13 @@ public static class ClusterAdministration
         /// <summary>Changes the finalized levels of features. Either all changes are applied, or none.</summary>
         /// <param name="levels">The new level of each feature; 0 disables it.</param>
         /// <param name="validateOnly">Checks everything and changes nothing.</param>
-        /// <exception cref="ClientException">Some broker does not know the level, or the change is not allowed.</exception>
+        /// <exception cref="ClientException">
+        /// Some broker does not know the level, or the change is not allowed.
+        /// </exception>
         public Task UpdateFeaturesAsync(
-            IReadOnlyDictionary<string, short> levels, FeatureChange change = FeatureChange.UpgradeOnly, bool validateOnly = false,
+            IReadOnlyDictionary<string, short> levels,
+            FeatureChange change = FeatureChange.UpgradeOnly,
+            bool validateOnly = false,
             CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 "update the features",
@@ -104,7 +115,14 @@ public static class ClusterAdministration
                 {
                     var response = await request.RequestAsync(new DescribeQuorumRequest
                     {
-                        Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { PartitionIndex = 0 }] }],
+                        Topics =
+                        [
+                            new()
+                            {
+                                TopicName = TopicNames.ClusterMetadata,
+                                Partitions = [new() { PartitionIndex = 0 }],
+                            },
+                        ],
                     }).ConfigureAwait(false);
                     if (!request.Accepts(response.ErrorCode, response.ErrorMessage))
                     {
@@ -127,7 +145,10 @@ public static class ClusterAdministration
         /// <param name="endpoints">Where the node listens for the other voters.</param>
         /// <exception cref="ClientException">The node is already a voter, or does not respond.</exception>
         public Task AddVoterAsync(
-            int node, Guid directoryId, IReadOnlyCollection<VoterEndpoint> endpoints, CancellationToken cancellation = default) =>
+            int node,
+            Guid directoryId,
+            IReadOnlyCollection<VoterEndpoint> endpoints,
+            CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 $"add node {node} to the voters",
                 admin.Calls.Routes.Controller,
@@ -161,7 +182,12 @@ public static class ClusterAdministration
                 async request =>
                 {
                     var response = await request.RequestAsync(
-                        new RemoveRaftVoterRequest { ClusterId = null, VoterId = node, VoterDirectoryId = directoryId }).ConfigureAwait(false);
+                        new RemoveRaftVoterRequest
+                        {
+                            ClusterId = null,
+                            VoterId = node,
+                            VoterDirectoryId = directoryId,
+                        }).ConfigureAwait(false);
                     request.Settle("", response.ErrorCode, response.ErrorMessage, true);
                 },
                 cancellation,
@@ -169,7 +195,8 @@ public static class ClusterAdministration
     }
 
     /// <summary>For brokers before Kafka 2.8.</summary>
-    private static async Task DescribeByMetadataAsync(AdminRequest<string, ClusterDescription> request, bool includeAuthorizedOperations)
+    private static async Task DescribeByMetadataAsync(
+        AdminRequest<string, ClusterDescription> request, bool includeAuthorizedOperations)
     {
         var response = await request.RequestAsync(new MetadataRequest
         {
@@ -223,5 +250,6 @@ public static class ClusterAdministration
             ToTimestampOrNull(replica.LastCaughtUpTimestamp));
     }
 
-    private static DateTimeOffset? ToTimestampOrNull(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+    private static DateTimeOffset? ToTimestampOrNull(long milliseconds) =>
+        milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 }

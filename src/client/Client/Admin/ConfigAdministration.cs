@@ -13,7 +13,9 @@ public static class ConfigAdministration
             ConfigResource resource, CancellationToken cancellation = default) =>
             (await admin.DescribeConfigsAsync([resource], cancellation: cancellation).ConfigureAwait(false))[resource];
 
-        /// <summary>The settings of several resources, by name. The result has an error for each resource that is refused.</summary>
+        /// <summary>
+        /// The settings of several resources, by name. The result has an error for each resource that is refused.
+        /// </summary>
         /// <param name="names">The settings wanted, null for all.</param>
         /// <param name="includeSynonyms">Whether to list the layers that have a value for each setting.</param>
         /// <param name="includeDocumentation">Whether to describe each setting.</param>
@@ -33,7 +35,8 @@ public static class ConfigAdministration
                     var response = await request.RequestAsync(new DescribeConfigsRequest
                     {
                         IncludeSynonyms = includeSynonyms,
-                        IncludeDocumentation = includeDocumentation && request.VersionOf(ApiKey.DescribeConfigs) >= firstWithDocumentation,
+                        IncludeDocumentation = includeDocumentation
+                            && request.VersionOf(ApiKey.DescribeConfigs) >= firstWithDocumentation,
                         Resources =
                         [
                             .. request.Keys.Select(resource => new DescribeConfigsRequest.DescribeConfigsResource
@@ -56,20 +59,29 @@ public static class ConfigAdministration
                 cancellation);
 
         /// <summary>Sets one setting, and leaves the others as they are.</summary>
-        /// <exception cref="ClientException">There is no such resource or setting, or the value is not valid.</exception>
-        public Task AlterConfigAsync(ConfigResource resource, string name, string value, CancellationToken cancellation = default) =>
+        /// <exception cref="ClientException">
+        /// There is no such resource or setting, or the value is not valid.
+        /// </exception>
+        public Task AlterConfigAsync(
+            ConfigResource resource, string name, string value, CancellationToken cancellation = default) =>
             admin.AlterConfigsAsync(resource, [ConfigChange.Set(name, value)], cancellation);
 
         /// <summary>Changes some settings of one resource together, and leaves the others as they are.</summary>
-        /// <exception cref="ClientException">There is no such resource or setting, or a value is not valid. Nothing is changed then.</exception>
+        /// <exception cref="ClientException">
+        /// There is no such resource or setting, or a value is not valid. Nothing is changed then.
+        /// </exception>
         public async Task AlterConfigsAsync(
-            ConfigResource resource, IReadOnlyCollection<ConfigChange> changes, CancellationToken cancellation = default)
+            ConfigResource resource,
+            IReadOnlyCollection<ConfigChange> changes,
+            CancellationToken cancellation = default)
         {
             var map = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [resource] = changes };
             (await admin.AlterConfigsAsync(map, cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
         }
 
-        /// <summary>Changes settings of several resources. The result has an error for each resource that is refused.</summary>
+        /// <summary>
+        /// Changes settings of several resources. The result has an error for each resource that is refused.
+        /// </summary>
         /// <param name="validateOnly">Checks everything and changes nothing.</param>
         public async Task<Results<ConfigResource>> AlterConfigsAsync(
             IReadOnlyDictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> changes, bool validateOnly = false,
@@ -96,7 +108,8 @@ public static class ConfigAdministration
 
         /// <summary>The resources that have settings of their own.</summary>
         /// <param name="types">
-        /// The types to list; null or empty for all. Before Kafka 4.1, brokers only know <see cref="ConfigResourceType.ClientMetrics"/>.
+        /// The types to list; null or empty for all. Before Kafka 4.1, brokers only know
+        /// <see cref="ConfigResourceType.ClientMetrics"/>.
         /// </param>
         public Task<IReadOnlyList<ConfigResource>> ListConfigResourcesAsync(
             IReadOnlyList<ConfigResourceType>? types = null, CancellationToken cancellation = default) =>
@@ -116,7 +129,8 @@ public static class ConfigAdministration
 
                     var response = await request.RequestAsync(query).ConfigureAwait(false);
                     var resources = response.ConfigResources.Select(
-                        resource => new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName));
+                        resource =>
+                            new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName));
                     request.Settle("", response.ErrorCode, null, [.. resources]);
                 },
                 cancellation);
@@ -141,6 +155,9 @@ public static class ConfigAdministration
         (ConfigType)config.ConfigType,
         config.ReadOnly,
         config.IsSensitive,
-        [.. config.Synonyms.Select(synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source))],
+        [
+            .. config.Synonyms.Select(
+                synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source)),
+        ],
         config.Documentation);
 }

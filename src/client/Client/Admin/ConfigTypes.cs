@@ -38,7 +38,8 @@ public readonly record struct ConfigResource(ConfigResourceType Type, string Nam
     public static ConfigResource Group(string id) => new(ConfigResourceType.Group, id);
 
     /// <summary>A subscription to the metrics of clients (KIP-714).</summary>
-    public static ConfigResource ClientMetrics(string subscription) => new(ConfigResourceType.ClientMetrics, subscription);
+    public static ConfigResource ClientMetrics(string subscription) =>
+        new(ConfigResourceType.ClientMetrics, subscription);
 
     /// <summary>The only broker that can respond for this resource; null if any broker can.</summary>
     internal int? BrokerId
@@ -138,7 +139,13 @@ public enum ConfigType : sbyte
 /// <param name="Synonyms">All layers that have a value, in order of precedence; empty unless requested.</param>
 /// <param name="Documentation">Null if it was not requested.</param>
 public sealed record ConfigEntry(
-    string Name, string? Value, ConfigSource Source, ConfigType Type, bool IsReadOnly, bool IsSensitive, IReadOnlyList<ConfigSynonym> Synonyms,
+    string Name,
+    string? Value,
+    ConfigSource Source,
+    ConfigType Type,
+    bool IsReadOnly,
+    bool IsSensitive,
+    IReadOnlyList<ConfigSynonym> Synonyms,
     string? Documentation)
 {
     /// <summary>Whether the value is the default.</summary>

@@ -9,7 +9,8 @@ internal static class ForkAdministration
     extension(AdminClient admin)
     {
         /// <summary>Asks any broker, which may not know of a very recent cutover yet.</summary>
-        public Task<Results<string, TopicForks>> DescribeForksAsync(IEnumerable<string> topics, CancellationToken cancellation) =>
+        public Task<Results<string, TopicForks>> DescribeForksAsync(
+            IEnumerable<string> topics, CancellationToken cancellation) =>
             ReadForksAsync(admin, topics, topic => topic, admin.Calls.Routes.Any, cancellation);
 
         /// <summary>Asks the leaders, which know the forks of all records that they have served.</summary>
@@ -29,7 +30,11 @@ internal static class ForkAdministration
     }
 
     private static Task<Results<TKey, TopicForks>> ReadForksAsync<TKey>(
-        AdminClient admin, IEnumerable<TKey> keys, Func<TKey, string> topicOf, AdminRoute<TKey> route, CancellationToken cancellation)
+        AdminClient admin,
+        IEnumerable<TKey> keys,
+        Func<TKey, string> topicOf,
+        AdminRoute<TKey> route,
+        CancellationToken cancellation)
         where TKey : notnull => admin.Calls.ForEachAsync<TKey, TopicForks>(
         "read the forks of",
         keys,

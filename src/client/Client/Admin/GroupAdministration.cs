@@ -13,16 +13,23 @@ public static class GroupAdministration
         /// <param name="types">Types of interest, such as "classic" and "consumer"; null for all.</param>
         /// <exception cref="ClientException">A broker does not say which groups it coordinates.</exception>
         public async Task<IReadOnlyList<GroupListing>> ListGroupsAsync(
-            IReadOnlyCollection<string>? states = null, IReadOnlyCollection<string>? types = null, CancellationToken cancellation = default)
+            IReadOnlyCollection<string>? states = null,
+            IReadOnlyCollection<string>? types = null,
+            CancellationToken cancellation = default)
         {
             var groups = await admin.Calls.GatherAsync<GroupListing>(
                 "list the groups of broker",
                 async request =>
                 {
                     var response = await request.RequestAsync(
-                        new ListGroupsRequest { StatesFilter = [.. states ?? []], TypesFilter = [.. types ?? []] }).ConfigureAwait(false);
+                        new ListGroupsRequest
+                        {
+                            StatesFilter = [.. states ?? []],
+                            TypesFilter = [.. types ?? []],
+                        }).ConfigureAwait(false);
                     var listings = response.Groups.ConvertAll(
-                        group => new GroupListing(group.GroupId, group.GroupState, group.GroupType, group.ProtocolType));
+                        group =>
+                            new GroupListing(group.GroupId, group.GroupState, group.GroupType, group.ProtocolType));
                     request.Settle(request.Broker, response.ErrorCode, null, listings);
                 },
                 cancellation).ConfigureAwait(false);
@@ -35,11 +42,16 @@ public static class GroupAdministration
         /// <exception cref="ClientException">There is no such group, or this client may not see it.</exception>
         public async Task<GroupDescription> DescribeGroupAsync(
             string group, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
-            (await admin.DescribeGroupsAsync([group], includeAuthorizedOperations, cancellation).ConfigureAwait(false))[group];
+            (await admin.DescribeGroupsAsync([group], includeAuthorizedOperations, cancellation)
+                .ConfigureAwait(false))[group];
 
-        /// <summary>Describes groups with their members. The result has an error for each group that is refused.</summary>
+        /// <summary>
+        /// Describes groups with their members. The result has an error for each group that is refused.
+        /// </summary>
         public Task<Results<string, GroupDescription>> DescribeGroupsAsync(
-            IEnumerable<string> groups, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
+            IEnumerable<string> groups,
+            bool includeAuthorizedOperations = false,
+            CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<string, GroupDescription>(
                 "describe the group",
                 groups,
@@ -52,15 +64,20 @@ public static class GroupAdministration
         public async Task DeleteGroupAsync(string group, CancellationToken cancellation = default) =>
             (await admin.DeleteGroupsAsync([group], cancellation).ConfigureAwait(false)).ThrowIfFailed();
 
-        /// <summary>Deletes groups with their offsets. The result has an error for each that has members, is unknown, or is refused.</summary>
-        public async Task<Results<string>> DeleteGroupsAsync(IEnumerable<string> groups, CancellationToken cancellation = default) =>
+        /// <summary>
+        /// Deletes groups with their offsets. The result has an error for each that has members, is unknown, or is
+        /// refused.
+        /// </summary>
+        public async Task<Results<string>> DeleteGroupsAsync(
+            IEnumerable<string> groups, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<string, bool>(
                 "delete the group",
                 groups,
                 admin.Calls.Routes.Coordinator<string>(CoordinatorKind.Group, group => group),
                 async request =>
                 {
-                    var response = await request.RequestAsync(new DeleteGroupsRequest { GroupsNames = [.. request.Keys] }).ConfigureAwait(false);
+                    var response = await request.RequestAsync(
+                        new DeleteGroupsRequest { GroupsNames = [.. request.Keys] }).ConfigureAwait(false);
                     foreach (var result in response.Results)
                     {
                         var reason = result.ErrorCode == ErrorCode.NonEmptyGroup ? "It has members." : null;
@@ -70,18 +87,26 @@ public static class GroupAdministration
                 cancellation,
                 changes: true).ConfigureAwait(false);
 
-        /// <summary>Removes members from a group; the other members take over their partitions. A member that is still running joins again.</summary>
+        /// <summary>
+        /// Removes members from a group; the other members take over their partitions. A member that is still running
+        /// joins again.
+        /// </summary>
         /// <param name="instanceIds">The names of static members; null removes all members, static or not.</param>
-        /// <returns>An error for each member that could not be removed, by instance id, or by member id where it has none.</returns>
+        /// <returns>
+        /// An error for each member that could not be removed, by instance id, or by member id where it has none.
+        /// </returns>
         /// <exception cref="ClientException">There is no such group.</exception>
         public async Task<Results<string>> RemoveMembersAsync(
-            string group, IReadOnlyCollection<string>? instanceIds = null, string reason = "Removed by an administrator.",
+            string group,
+            IReadOnlyCollection<string>? instanceIds = null,
+            string reason = "Removed by an administrator.",
             CancellationToken cancellation = default)
         {
             Dictionary<string, MemberDescription> members;
             if (instanceIds is null)
             {
-                var description = await admin.DescribeGroupAsync(group, cancellation: cancellation).ConfigureAwait(false);
+                var description =
+                    await admin.DescribeGroupAsync(group, cancellation: cancellation).ConfigureAwait(false);
                 members = description.Members.ToDictionary(member => member.InstanceId ?? member.Id);
             }
             else

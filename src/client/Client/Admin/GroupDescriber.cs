@@ -4,7 +4,8 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// Describes groups of all types. Each type has its own API, and only the coordinator knows a group's type, so the APIs are tried in turn.
+/// Describes groups of all types. Each type has its own API, and only the coordinator knows a group's type, so the APIs
+/// are tried in turn.
 /// </summary>
 internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> request, bool includeAuthorizedOperations)
 {
@@ -48,7 +49,8 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                 [.. member.Assignment.TopicPartitions.SelectMany(
                     topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
             CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
-                group.GroupId, group.GroupState, "consumer", GroupMessages.ProtocolType, group.AssignorName, request.Broker, [.. members],
+                group.GroupId, group.GroupState, "consumer", GroupMessages.ProtocolType, group.AssignorName,
+                request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
@@ -61,7 +63,11 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         }
 
         var response = await request.RequestAsync(
-            new DescribeGroupsRequest { Groups = [.. _remainingGroups], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+            new DescribeGroupsRequest
+            {
+                Groups = [.. _remainingGroups],
+                IncludeAuthorizedOperations = includeAuthorizedOperations,
+            }).ConfigureAwait(false);
         foreach (var group in response.Groups)
         {
             // Before Kafka 4.0, a group that does not exist is reported as Dead.
@@ -69,7 +75,8 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
             var code = isMissing ? ErrorCode.GroupIdNotFound : group.ErrorCode;
             var members = group.Members.Select(member => DescribeClassicMember(member, group.ProtocolType));
             CompleteGroupIfFound(code, group.ErrorMessage, new GroupDescription(
-                group.GroupId, group.GroupState, "classic", group.ProtocolType, group.ProtocolData, request.Broker, [.. members],
+                group.GroupId, group.GroupState, "classic", group.ProtocolType, group.ProtocolData, request.Broker,
+                [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
@@ -84,7 +91,8 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         byte[]? userData = null;
         if (isConsumer && member.MemberMetadata.Length > 0)
         {
-            var subscription = GroupMessages.DecodeSubscription(member.MemberId, member.GroupInstanceId, member.MemberMetadata);
+            var subscription = GroupMessages.DecodeSubscription(
+                member.MemberId, member.GroupInstanceId, member.MemberMetadata);
             userData = subscription.UserData?.ToArray();
         }
 
@@ -104,7 +112,11 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         }
 
         var response = await request.RequestAsync(
-            new ShareGroupDescribeRequest { GroupIds = [.. _remainingGroups], IncludeAuthorizedOperations = includeAuthorizedOperations })
+            new ShareGroupDescribeRequest
+            {
+                GroupIds = [.. _remainingGroups],
+                IncludeAuthorizedOperations = includeAuthorizedOperations,
+            })
             .ConfigureAwait(false);
         foreach (var group in response.Groups)
         {
@@ -149,7 +161,11 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                     .SelectMany(topic => tasks.Partitions.Select(partition => new TopicPartition(topic, partition)));
 
             var members = group.Members.Select(member => new MemberDescription(
-                member.MemberId, member.InstanceId, member.ClientId, member.ClientHost, [.. member.Assignment.ActiveTasks.SelectMany(GetTaskPartitions)]));
+                member.MemberId,
+                member.InstanceId,
+                member.ClientId,
+                member.ClientHost,
+                [.. member.Assignment.ActiveTasks.SelectMany(GetTaskPartitions)]));
             CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "streams", "streams", "", request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
@@ -160,7 +176,8 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
 
     private void CompleteGroupIfFound(ErrorCode code, string? message, GroupDescription group)
     {
-        // Both codes mean that the group has another type or does not exist. UNSUPPORTED_VERSION comes from brokers that have this type disabled.
+        // Both codes mean that the group has another type or does not exist. UNSUPPORTED_VERSION comes from brokers
+        // that have this type disabled.
         if (code is not (ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion))
         {
             _remainingGroups.Remove(group.Id);

@@ -14,13 +14,17 @@ public static class GroupOffsetAdministration
     extension(AdminClient admin)
     {
         /// <summary>The committed offsets of a group.</summary>
-        /// <returns>Empty for a group that does not exist: the protocol does not distinguish it from a group without offsets.</returns>
+        /// <returns>
+        /// Empty for a group that does not exist: the protocol does not distinguish it from a group without offsets.
+        /// </returns>
         /// <exception cref="ClientException">This client may not see the group.</exception>
         public async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> ListGroupOffsetsAsync(
             string group, CancellationToken cancellation = default) =>
             (await admin.ListGroupOffsetsAsync([group], cancellation: cancellation).ConfigureAwait(false))[group];
 
-        /// <summary>The committed offsets of several groups. The result has an error for each group that is refused.</summary>
+        /// <summary>
+        /// The committed offsets of several groups. The result has an error for each group that is refused.
+        /// </summary>
         /// <param name="requireStable">Whether to wait while an open transaction has pending offsets (KIP-447).</param>
         public Task<Results<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> ListGroupOffsetsAsync(
             IEnumerable<string> groups, bool requireStable = false, CancellationToken cancellation = default) =>
@@ -33,14 +37,22 @@ public static class GroupOffsetAdministration
                     var version = request.VersionOf(ApiKey.OffsetFetch);
                     if (version < FirstVersionWithBatchedGroups)
                     {
-                        await Task.WhenAll(request.Keys.Select(group => FetchSingleGroupOffsetsAsync(request, group, requireStable))).ConfigureAwait(false);
+                        await Task.WhenAll(
+                            request.Keys.Select(
+                                group =>
+                                    FetchSingleGroupOffsetsAsync(request, group, requireStable))).ConfigureAwait(false);
                         return;
                     }
 
                     var response = await request.RequestAsync(new OffsetFetchRequest
                     {
                         RequireStable = requireStable,
-                        Groups = [.. request.Keys.Select(group => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null })],
+                        Groups =
+                        [
+                            .. request.Keys.Select(
+                                group =>
+                                    new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null }),
+                        ],
                     }).ConfigureAwait(false);
                     Dictionary<Guid, string>? topicNames = null;
                     if (version >= FirstVersionWithTopicIds)
@@ -56,16 +68,25 @@ public static class GroupOffsetAdministration
                 },
                 cancellation);
 
-        /// <summary>Changes the committed offsets of a group. The group must have no members, because they would not notice the change.</summary>
+        /// <summary>
+        /// Changes the committed offsets of a group. The group must have no members, because they would not notice the
+        /// change.
+        /// </summary>
         /// <param name="offsets">The next offset to read, for each partition to change.</param>
         public async Task<Results<TopicPartition>> AlterGroupOffsetsAsync(
-            string group, IReadOnlyDictionary<TopicPartition, long> offsets, CancellationToken cancellation = default) =>
+            string group,
+            IReadOnlyDictionary<TopicPartition, long> offsets,
+            CancellationToken cancellation = default) =>
             await admin.AlterGroupOffsetsAsync(
-                group, offsets.ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value)), cancellation).ConfigureAwait(false);
+                group,
+                offsets.ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value)),
+                cancellation).ConfigureAwait(false);
 
         /// <inheritdoc cref="AlterGroupOffsetsAsync(AdminClient, string, IReadOnlyDictionary{TopicPartition, long}, CancellationToken)"/>
         public async Task<Results<TopicPartition>> AlterGroupOffsetsAsync(
-            string group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) =>
+            string group,
+            IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+            CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 $"change the offset of the group '{group}' in",
                 offsets.Keys,
@@ -73,7 +94,9 @@ public static class GroupOffsetAdministration
                 request => CommitOffsetsAsync(admin, request, group, offsets, cancellation),
                 cancellation).ConfigureAwait(false);
 
-        /// <summary>Deletes a group's committed offsets for some partitions. The group must not be reading them.</summary>
+        /// <summary>
+        /// Deletes a group's committed offsets for some partitions. The group must not be reading them.
+        /// </summary>
         public async Task<Results<TopicPartition>> DeleteGroupOffsetsAsync(
             string group, IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
@@ -153,10 +176,17 @@ public static class GroupOffsetAdministration
     }
 
     private static async Task FetchSingleGroupOffsetsAsync(
-        AdminRequest<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> request, string group, bool requireStable)
+        AdminRequest<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> request,
+        string group,
+        bool requireStable)
     {
         var response = await request.RequestAsync(
-            new OffsetFetchRequest { GroupId = group, Topics = null, RequireStable = requireStable }).ConfigureAwait(false);
+            new OffsetFetchRequest
+            {
+                GroupId = group,
+                Topics = null,
+                RequireStable = requireStable,
+            }).ConfigureAwait(false);
         var firstError = response.ErrorCode;
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         foreach (var topic in response.Topics)
@@ -180,21 +210,26 @@ public static class GroupOffsetAdministration
         request.Settle(group, firstError, null, offsets);
     }
 
-    private static async Task<Dictionary<Guid, string>> FetchTopicNamesByIdAsync(AdminClient admin, CancellationToken cancellation)
+    private static async Task<Dictionary<Guid, string>> FetchTopicNamesByIdAsync(
+        AdminClient admin, CancellationToken cancellation)
     {
         var topics = await admin.Calls.Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
         return topics.Values.ToDictionary(topic => topic.TopicId, topic => topic.Name!);
     }
 
     private static async Task CommitOffsetsAsync(
-        AdminClient admin, AdminRequest<TopicPartition, bool> request, string group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        AdminClient admin,
+        AdminRequest<TopicPartition, bool> request,
+        string group,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
         CancellationToken cancellation)
     {
         var topics = request.Keys.GroupBy(key => key.Topic).ToDictionary(topic => topic.Key, topic => topic.ToList());
         var ids = new Dictionary<string, Guid>();
         if (request.VersionOf(ApiKey.OffsetCommit) >= FirstVersionWithTopicIds)
         {
-            foreach (var (name, topic) in await admin.Calls.Routes.FindTopicsAsync(topics.Keys, cancellation).ConfigureAwait(false))
+            foreach (var (name, topic) in await admin.Calls.Routes.FindTopicsAsync(topics.Keys, cancellation)
+                .ConfigureAwait(false))
             {
                 if (topic.ErrorCode == ErrorCode.None)
                 {

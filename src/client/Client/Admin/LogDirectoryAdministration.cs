@@ -9,14 +9,23 @@ namespace Milena.Client;
 /// <param name="UsableBytes">What is free on the volume, null if the broker does not say.</param>
 /// <param name="IsCordoned">Whether it takes no new partitions.</param>
 public sealed record LogDirectory(
-    string Path, ErrorCode? Error, long? TotalBytes, long? UsableBytes, bool IsCordoned, IReadOnlyList<LogDirectoryReplica> Replicas);
+    string Path,
+    ErrorCode? Error,
+    long? TotalBytes,
+    long? UsableBytes,
+    bool IsCordoned,
+    IReadOnlyList<LogDirectoryReplica> Replicas);
 
 /// <summary>A partition's replica in a log directory, with its size in bytes.</summary>
-/// <param name="OffsetLag">How many offsets the replica is behind the high watermark. For a future replica: behind the current replica.</param>
+/// <param name="OffsetLag">
+/// How many offsets the replica is behind the high watermark. For a future replica: behind the current replica.
+/// </param>
 /// <param name="IsFuture">Whether it is still being moved here.</param>
 public sealed record LogDirectoryReplica(TopicPartition Partition, long SizeBytes, long OffsetLag, bool IsFuture);
 
-/// <summary>Describes the log directories of brokers, and moves replicas between the directories of one broker.</summary>
+/// <summary>
+/// Describes the log directories of brokers, and moves replicas between the directories of one broker.
+/// </summary>
 public static class LogDirectoryAdministration
 {
     extension(AdminClient admin)
@@ -42,17 +51,21 @@ public static class LogDirectoryAdministration
                                 Partitions = [.. topic.Select(partition => partition.Partition)]
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle(request.Broker, response.ErrorCode, null, [.. response.Results.Select(ToLogDirectory)]);
+                    request.Settle(
+                        request.Broker, response.ErrorCode, null, [.. response.Results.Select(ToLogDirectory)]);
                 },
                 cancellation).ConfigureAwait(false);
 
         /// <summary>
-        /// Starts to move a replica to another log directory of its broker. <see cref="DescribeLogDirectoriesAsync"/> shows the progress.
+        /// Starts to move a replica to another log directory of its broker. <see cref="DescribeLogDirectoriesAsync"/>
+        /// shows the progress.
         /// </summary>
         /// <param name="directory">Its absolute path.</param>
         /// <exception cref="ClientException">The broker has no such directory or replica.</exception>
-        public async Task MoveReplicaAsync(Replica replica, string directory, CancellationToken cancellation = default) =>
-            (await admin.MoveReplicasAsync(new Dictionary<Replica, string> { [replica] = directory }, cancellation).ConfigureAwait(false))
+        public async Task MoveReplicaAsync(
+            Replica replica, string directory, CancellationToken cancellation = default) =>
+            (await admin.MoveReplicasAsync(new Dictionary<Replica, string> { [replica] = directory }, cancellation)
+                .ConfigureAwait(false))
                 .ThrowIfFailed();
 
         /// <inheritdoc cref="MoveReplicaAsync"/>

@@ -5,10 +5,13 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>Mirrors of other clusters. Only Milena has them: other clusters give <see cref="ErrorCode.UnsupportedVersion"/>.</summary>
+/// <summary>
+/// Mirrors of other clusters. Only Milena has them: other clusters give <see cref="ErrorCode.UnsupportedVersion"/>.
+/// </summary>
 public static class MirrorAdministration
 {
-    private const string MirrorsUnsupportedMessage = "This cluster has no mirrors: it is not Milena, or an earlier version of it.";
+    private const string MirrorsUnsupportedMessage =
+        "This cluster has no mirrors: it is not Milena, or an earlier version of it.";
 
     /// <summary>How long the other brokers are waited for, once one has responded.</summary>
     private static readonly TimeSpan StragglerTimeout = TimeSpan.FromSeconds(3);
@@ -18,11 +21,13 @@ public static class MirrorAdministration
         /// <summary>Asks all brokers about mirrors. What a silent broker would report is left out.</summary>
         /// <param name="name">Null for all mirrors.</param>
         /// <exception cref="ClientException">There is no such mirror, or no broker responds.</exception>
-        public async Task<IReadOnlyList<MirrorDescription>> DescribeMirrorsAsync(string? name = null, CancellationToken cancellation = default)
+        public async Task<IReadOnlyList<MirrorDescription>> DescribeMirrorsAsync(
+            string? name = null, CancellationToken cancellation = default)
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var brokers = await admin.Calls.ListBrokersAsync(cancellation).ConfigureAwait(false);
-            var requests = brokers.Select(broker => DescribeMirrorsAtBrokerAsync(admin, broker, name, timeout)).ToList();
+            var requests = brokers.Select(broker => DescribeMirrorsAtBrokerAsync(admin, broker, name, timeout))
+                .ToList();
             await ((Task)Task.WhenAll(requests)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
 
@@ -51,38 +56,63 @@ public static class MirrorAdministration
             return descriptions;
         }
 
-        /// <summary>Starts a mirror, after a broker has tested the connection to its source. Its topics are created a moment later.</summary>
+        /// <summary>
+        /// Starts a mirror, after a broker has tested the connection to its source. Its topics are created a moment
+        /// later.
+        /// </summary>
         /// <param name="settings">See <see cref="MirrorSettings"/>.</param>
         /// <returns>The topics of the source that the settings choose now.</returns>
         public Task<IReadOnlyList<string>> StartMirrorAsync(
-            string name, IReadOnlyDictionary<string, string> settings, bool validateOnly = false, CancellationToken cancellation = default) =>
+            string name,
+            IReadOnlyDictionary<string, string> settings,
+            bool validateOnly = false,
+            CancellationToken cancellation = default) =>
             AlterMirrorAsync(admin, "start", MirrorAction.Start, name, null, validateOnly, request => request.Settings =
                 [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
 
-        /// <summary>Changes settings of a mirror. A null value removes a setting. Topics that are mirrored already stay so.</summary>
+        /// <summary>
+        /// Changes settings of a mirror. A null value removes a setting. Topics that are mirrored already stay so.
+        /// </summary>
         public Task ChangeMirrorAsync(
-            string name, IReadOnlyDictionary<string, string?> settings, bool validateOnly = false, CancellationToken cancellation = default) =>
-            AlterMirrorAsync(admin, "change", MirrorAction.Change, name, null, validateOnly, request => request.Settings =
-                [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
+            string name,
+            IReadOnlyDictionary<string, string?> settings,
+            bool validateOnly = false,
+            CancellationToken cancellation = default) =>
+            AlterMirrorAsync(
+                admin, "change", MirrorAction.Change, name, null, validateOnly, request => request.Settings =
+                    [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
 
         /// <summary>Stops copying until <see cref="ResumeMirrorAsync"/>.</summary>
         /// <param name="topics">Null for the whole mirror.</param>
-        public Task PauseMirrorAsync(string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
+        public Task PauseMirrorAsync(
+            string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
             AlterMirrorAsync(admin, "pause", MirrorAction.Pause, name, topics, validateOnly: false, null, cancellation);
 
         /// <summary>Ends a pause. A named topic that was deleted in this cluster is mirrored again.</summary>
         /// <param name="topics">Null for the whole mirror.</param>
-        public Task ResumeMirrorAsync(string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
-            AlterMirrorAsync(admin, "resume", MirrorAction.Resume, name, topics, validateOnly: false, null, cancellation);
+        public Task ResumeMirrorAsync(
+            string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
+            AlterMirrorAsync(
+                admin, "resume", MirrorAction.Resume, name, topics, validateOnly: false, null, cancellation);
 
         /// <summary>Removes a mirror. Topics that were cut over remain, and can no longer fail back.</summary>
-        /// <param name="deleteTopics">Deletes the topics that are not switched. Without it, such topics make the call fail.</param>
+        /// <param name="deleteTopics">
+        /// Deletes the topics that are not switched. Without it, such topics make the call fail.
+        /// </param>
         /// <returns>The deleted topics.</returns>
         public Task<IReadOnlyList<string>> StopMirrorAsync(
-            string name, bool deleteTopics = false, bool validateOnly = false, CancellationToken cancellation = default) =>
-            AlterMirrorAsync(admin, "stop", MirrorAction.Stop, name, null, validateOnly, request => request.IsFinal = deleteTopics, cancellation);
+            string name,
+            bool deleteTopics = false,
+            bool validateOnly = false,
+            CancellationToken cancellation = default) =>
+            AlterMirrorAsync(
+                admin, "stop", MirrorAction.Stop, name, null, validateOnly, request => request.IsFinal = deleteTopics,
+                cancellation);
 
-        /// <summary>Starts a cutover of several topics together. They end as switched, or as following with a note that says why.</summary>
+        /// <summary>
+        /// Starts a cutover of several topics together. They end as switched, or as following with a note that says
+        /// why.
+        /// </summary>
         /// <param name="now">Switches with the records that are here, without asking the source.</param>
         /// <param name="patience">How long the cluster waits for the last records.</param>
         public Task BeginMirrorSwitchAsync(
@@ -100,10 +130,18 @@ public static class MirrorAdministration
         }
 
         /// <summary>Starts a failback: new records of switched topics are copied back to the source.</summary>
-        /// <param name="finish">Also makes the topics read-only, and hands them back to the source once it has all records.</param>
+        /// <param name="finish">
+        /// Also makes the topics read-only, and hands them back to the source once it has all records.
+        /// </param>
         public Task ReturnMirrorTopicsAsync(
-            string name, IEnumerable<string> topics, bool finish = false, bool validateOnly = false, CancellationToken cancellation = default) =>
-            AlterMirrorAsync(admin, "return topics of", MirrorAction.Return, name, topics, validateOnly, request => request.IsFinal = finish, cancellation);
+            string name,
+            IEnumerable<string> topics,
+            bool finish = false,
+            bool validateOnly = false,
+            CancellationToken cancellation = default) =>
+            AlterMirrorAsync(
+                admin, "return topics of", MirrorAction.Return, name, topics, validateOnly,
+                request => request.IsFinal = finish, cancellation);
     }
 
     private static AlterMirrorRequest.Setting CreateSetting(string name, string? value)
@@ -119,10 +157,17 @@ public static class MirrorAdministration
     }
 
     private static async Task<IReadOnlyList<string>> AlterMirrorAsync(
-        AdminClient admin, string verb, MirrorAction action, string name, IEnumerable<string>? topics, bool validateOnly,
-        Action<AlterMirrorRequest>? configureRequest, CancellationToken cancellation)
+        AdminClient admin,
+        string verb,
+        MirrorAction action,
+        string name,
+        IEnumerable<string>? topics,
+        bool validateOnly,
+        Action<AlterMirrorRequest>? configureRequest,
+        CancellationToken cancellation)
     {
-        List<AlterMirrorRequest.AlteredTopic> alteredTopics = [.. (topics ?? []).Select(topic => new AlterMirrorRequest.AlteredTopic { Name = topic })];
+        List<AlterMirrorRequest.AlteredTopic> alteredTopics =
+            [.. (topics ?? []).Select(topic => new AlterMirrorRequest.AlteredTopic { Name = topic })];
         var results = await admin.Calls.ForEachAsync<string, IReadOnlyList<string>>(
             $"{verb} the mirror",
             [name],
@@ -152,7 +197,8 @@ public static class MirrorAdministration
         return results[name];
     }
 
-    private static async Task<DescribeMirrorsResponse> DescribeMirrorsAtBrokerAsync(AdminClient admin, int broker, string? name, CancellationTokenSource timeout)
+    private static async Task<DescribeMirrorsResponse> DescribeMirrorsAtBrokerAsync(
+        AdminClient admin, int broker, string? name, CancellationTokenSource timeout)
     {
         var response = await admin.Calls.OnceAsync<DescribeMirrorsResponse>(
             "describe mirrors",
@@ -172,7 +218,8 @@ public static class MirrorAdministration
                     return;
                 }
 
-                var response = await request.RequestAsync(new DescribeMirrorsRequest { Mirror = name }).ConfigureAwait(false);
+                var response =
+                    await request.RequestAsync(new DescribeMirrorsRequest { Mirror = name }).ConfigureAwait(false);
                 request.Settle("", response.ErrorCode, null, response);
             },
             timeout.Token).ConfigureAwait(false);
@@ -219,7 +266,8 @@ public static class MirrorAdministration
         topic.Marks.ToDictionary(mark => mark.Name, mark => mark.Value),
         [.. partitions.Select(partition => ToMirrorPartition(partition, topic.Epoch))]);
 
-    private static MirrorPartition ToMirrorPartition(DescribeMirrorsResponse.DescribedPartition partition, int topicEpoch)
+    private static MirrorPartition ToMirrorPartition(
+        DescribeMirrorsResponse.DescribedPartition partition, int topicEpoch)
     {
         long? sourceEndOffset = partition.SourceEndOffset < 0 ? null : partition.SourceEndOffset;
         return new MirrorPartition(

@@ -7,22 +7,36 @@ namespace Milena.Client;
 /// <param name="Type">Empty where the group does not exist.</param>
 /// <param name="Skipped">How many changes were skipped because the state that they were based on had changed.</param>
 /// <param name="Offsets">The group's offsets on mirrored topics.</param>
-internal sealed record MirroredGroup(string Type, bool HasMembers, int Skipped, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets);
+internal sealed record MirroredGroup(
+    string Type, bool HasMembers, int Skipped, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets);
 
 /// <param name="SourceOffset">The group's offset on the source when it was last read; -1 for none.</param>
 /// <param name="IsCopied">Whether a mirror wrote the offset, and no client.</param>
 /// <param name="IsRead">Whether members subscribe to the topic.</param>
-internal sealed record MirroredOffset(long Offset, string Metadata, long SourceOffset, bool IsCopied, bool IsRead = false);
+internal sealed record MirroredOffset(
+    long Offset, string Metadata, long SourceOffset, bool IsCopied, bool IsRead = false);
 
 /// <param name="Former">The offset that the change is based on; null if there was none.</param>
 /// <param name="Next">Null keeps the offset, and only notes <paramref name="SourceOffset"/>.</param>
-/// <param name="IsCopied">False where <paramref name="Next"/> only corrects an offset that a client has committed.</param>
+/// <param name="IsCopied">
+/// False where <paramref name="Next"/> only corrects an offset that a client has committed.
+/// </param>
 internal sealed record MirroredOffsetChange(
-    MirrorTopic Topic, int Partition, MirroredOffset? Former, CommittedOffset? Next, long SourceOffset, bool IsCopied = true);
+    MirrorTopic Topic,
+    int Partition,
+    MirroredOffset? Former,
+    CommittedOffset? Next,
+    long SourceOffset,
+    bool IsCopied = true);
 
 /// <summary>The SCRAM credential that a cluster stores in place of a password.</summary>
 internal sealed record ScramKeys(
-    string User, ScramMechanism Mechanism, int Iterations, ReadOnlyMemory<byte> Salt, ReadOnlyMemory<byte> StoredKey, ReadOnlyMemory<byte> ServerKey);
+    string User,
+    ScramMechanism Mechanism,
+    int Iterations,
+    ReadOnlyMemory<byte> Salt,
+    ReadOnlyMemory<byte> StoredKey,
+    ReadOnlyMemory<byte> ServerKey);
 
 /// <summary>The calls with which a mirror copies offsets and users.</summary>
 internal static class MirrorCopyAdministration
@@ -33,10 +47,15 @@ internal static class MirrorCopyAdministration
 
     extension(AdminClient admin)
     {
-        /// <summary>Reads the offsets of groups on mirrored topics, after making some changes. Only Milena has this API.</summary>
+        /// <summary>
+        /// Reads the offsets of groups on mirrored topics, after making some changes. Only Milena has this API.
+        /// </summary>
         /// <param name="changesOf">Null to read only.</param>
         public Task<Results<string, MirroredGroup>> CopyGroupOffsetsAsync(
-            IEnumerable<string> groups, bool areShare, Func<string, IEnumerable<MirroredOffsetChange>>? changesOf, CancellationToken cancellation) =>
+            IEnumerable<string> groups,
+            bool areShare,
+            Func<string, IEnumerable<MirroredOffsetChange>>? changesOf,
+            CancellationToken cancellation) =>
             admin.Calls.ForEachAsync<string, MirroredGroup>(
                 "copy the offsets of the group",
                 groups,
@@ -59,17 +78,27 @@ internal static class MirrorCopyAdministration
                     {
                         var offsets = group.Offsets.ToDictionary(
                             offset => new TopicPartition(offset.Topic, offset.PartitionIndex),
-                            offset => new MirroredOffset(offset.Offset, offset.Metadata, offset.SourceOffset, offset.IsCopied, offset.IsRead));
-                        request.Settle(group.GroupId, group.ErrorCode, null, new(group.Type, group.HasMembers, group.Skipped, offsets));
+                            offset => new MirroredOffset(
+                                offset.Offset, offset.Metadata, offset.SourceOffset, offset.IsCopied, offset.IsRead));
+                        request.Settle(
+                            group.GroupId,
+                            group.ErrorCode,
+                            null,
+                            new(group.Type, group.HasMembers, group.Skipped, offsets));
                     }
                 },
                 cancellation);
 
         /// <summary>A group's offsets in some partitions, with the offset -1 where it has none.</summary>
-        /// <param name="topicIds">The ids that the topics have in the cluster that is asked. Topics that it does not have are left out.</param>
+        /// <param name="topicIds">
+        /// The ids that the topics have in the cluster that is asked. Topics that it does not have are left out.
+        /// </param>
         /// <returns>Null for a partition in which an open transaction has committed an offset (KIP-447).</returns>
         public Task<IReadOnlyDictionary<TopicPartition, CommittedOffset?>> ListStableOffsetsAsync(
-            string group, IEnumerable<TopicPartition> partitions, IReadOnlyDictionary<string, Guid> topicIds, CancellationToken cancellation) =>
+            string group,
+            IEnumerable<TopicPartition> partitions,
+            IReadOnlyDictionary<string, Guid> topicIds,
+            CancellationToken cancellation) =>
             admin.Calls.OnceAsync<IReadOnlyDictionary<TopicPartition, CommittedOffset?>>(
                 $"list the offsets of the group '{group}'",
                 admin.Calls.Routes.Coordinator<string>(CoordinatorKind.Group, _ => group),
@@ -96,7 +125,10 @@ internal static class MirrorCopyAdministration
                 },
                 cancellation);
 
-        /// <summary>The keys of all users. Only Milena has this API, and only for a client with Alter and ClusterAction on the cluster.</summary>
+        /// <summary>
+        /// The keys of all users. Only Milena has this API, and only for a client with Alter and ClusterAction on the
+        /// cluster.
+        /// </summary>
         public Task<IReadOnlyList<ScramKeys>> DescribeScramKeysAsync(CancellationToken cancellation) =>
             admin.Calls.OnceAsync<IReadOnlyList<ScramKeys>>(
                 "read the users' keys",
@@ -105,8 +137,13 @@ internal static class MirrorCopyAdministration
                 {
                     var response = await request.RequestAsync(new DescribeScramKeysRequest()).ConfigureAwait(false);
                     request.Settle("", response.ErrorCode, null, response.Credentials.ConvertAll(
-                        credential => new ScramKeys(credential.Name, (ScramMechanism)credential.Mechanism, credential.Iterations, credential.Salt,
-                            credential.StoredKey, credential.ServerKey)));
+                        credential => new ScramKeys(
+                            credential.Name,
+                            (ScramMechanism)credential.Mechanism,
+                            credential.Iterations,
+                            credential.Salt,
+                            credential.StoredKey,
+                            credential.ServerKey)));
                 },
                 cancellation);
 
@@ -155,7 +192,8 @@ internal static class MirrorCopyAdministration
     }
 
     /// <summary>Reads both layouts: older versions list topics at the top level, newer ones under each group.</summary>
-    private static List<FetchedOffset> ReadFetchedOffsets(OffsetFetchResponse response, Dictionary<Guid, string> topicNames)
+    private static List<FetchedOffset> ReadFetchedOffsets(
+        OffsetFetchResponse response, Dictionary<Guid, string> topicNames)
     {
         var offsets = new List<FetchedOffset>();
         foreach (var topic in response.Topics)
@@ -207,5 +245,6 @@ internal static class MirrorCopyAdministration
         SourceOffset = change.SourceOffset,
     };
 
-    private readonly record struct FetchedOffset(TopicPartition Partition, ErrorCode Error, long Offset, string? Metadata);
+    private readonly record struct FetchedOffset(
+        TopicPartition Partition, ErrorCode Error, long Offset, string? Metadata);
 }

@@ -7,7 +7,11 @@ namespace Milena.Client;
 /// <param name="Settings">The value of a secret is null.</param>
 /// <param name="Rounds">Empty if the node that runs the mirror's supervisor has not responded.</param>
 public sealed record MirrorDescription(
-    string Name, IReadOnlyDictionary<string, string?> Settings, string SourceClusterId, bool IsPaused, IReadOnlyList<MirrorTopic> Topics,
+    string Name,
+    IReadOnlyDictionary<string, string?> Settings,
+    string SourceClusterId,
+    bool IsPaused,
+    IReadOnlyList<MirrorTopic> Topics,
     IReadOnlyList<MirrorRound> Rounds);
 
 /// <summary>A topic of a mirror.</summary>
@@ -21,8 +25,19 @@ public sealed record MirrorDescription(
 /// <param name="Marks">Key-value pairs that the mirror stores for its own use.</param>
 /// <param name="Partitions">Only those whose leaders have reported, and none while the topic is writable.</param>
 public sealed record MirrorTopic(
-    string Name, Guid Id, Guid SourceTopicId, int PartitionCount, MirrorState State, int Epoch, DateTimeOffset Since, bool IsForced, bool IsPaused,
-    string? Note, IReadOnlyList<long> SwitchOffsets, IReadOnlyDictionary<string, string> Marks, IReadOnlyList<MirrorPartition> Partitions)
+    string Name,
+    Guid Id,
+    Guid SourceTopicId,
+    int PartitionCount,
+    MirrorState State,
+    int Epoch,
+    DateTimeOffset Since,
+    bool IsForced,
+    bool IsPaused,
+    string? Note,
+    IReadOnlyList<long> SwitchOffsets,
+    IReadOnlyDictionary<string, string> Marks,
+    IReadOnlyList<MirrorPartition> Partitions)
 {
     /// <summary>When the last cutover made the topic writable; <see cref="Since"/> if there was none.</summary>
     public DateTimeOffset SwitchedAt
@@ -43,11 +58,19 @@ public sealed record MirrorTopic(
 /// <param name="SourceEndOffset">The source's high watermark at its last response; null if unknown.</param>
 /// <param name="EndOffset">The high watermark here.</param>
 /// <param name="HeardAgo">Time since the source last responded; null if it has not responded to this leader.</param>
-/// <param name="CaughtUpAgo">Time since the partition was last caught up; null if it never was under this leader.</param>
+/// <param name="CaughtUpAgo">
+/// Time since the partition was last caught up; null if it never was under this leader.
+/// </param>
 /// <param name="Error">Why the partition does not replicate; null if it does.</param>
 /// <param name="IsSealed">Whether its end is final, while the topic is sealed or handed back.</param>
 public sealed record MirrorPartition(
-    int Partition, long? SourceEndOffset, long EndOffset, bool HasOpenTransaction, TimeSpan? HeardAgo, TimeSpan? CaughtUpAgo, string? Error,
+    int Partition,
+    long? SourceEndOffset,
+    long EndOffset,
+    bool HasOpenTransaction,
+    TimeSpan? HeardAgo,
+    TimeSpan? CaughtUpAgo,
+    string? Error,
     bool IsSealed)
 {
     /// <summary>The leader's latest notice, such as that the source deleted records before they were copied.</summary>

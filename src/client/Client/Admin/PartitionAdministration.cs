@@ -24,7 +24,9 @@ public static class PartitionAdministration
 
         /// <inheritdoc cref="ListOffsetsAsync(AdminClient, string, OffsetSpec, bool, CancellationToken)"/>
         public Task<Results<TopicPartition, FoundOffset>> ListOffsetsAsync(
-            IReadOnlyDictionary<TopicPartition, OffsetSpec> partitions, bool readCommitted = false, CancellationToken cancellation = default) =>
+            IReadOnlyDictionary<TopicPartition, OffsetSpec> partitions,
+            bool readCommitted = false,
+            CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<TopicPartition, FoundOffset>(
                 "find the offset in",
                 partitions.Keys,
@@ -36,8 +38,10 @@ public static class PartitionAdministration
         /// <param name="before">The first offset to keep; null deletes up to the high watermark.</param>
         /// <returns>The first offset that is left.</returns>
         /// <exception cref="ClientException">There is no such partition, or the offset is beyond its end.</exception>
-        public async Task<long> DeleteRecordsAsync(TopicPartition partition, long? before, CancellationToken cancellation = default) =>
-            (await admin.DeleteRecordsAsync(new Dictionary<TopicPartition, long?> { [partition] = before }, cancellation)
+        public async Task<long> DeleteRecordsAsync(
+            TopicPartition partition, long? before, CancellationToken cancellation = default) =>
+            (await admin.DeleteRecordsAsync(
+                new Dictionary<TopicPartition, long?> { [partition] = before }, cancellation)
                 .ConfigureAwait(false))[partition];
 
         /// <inheritdoc cref="DeleteRecordsAsync(AdminClient, TopicPartition, long?, CancellationToken)"/>
@@ -69,7 +73,9 @@ public static class PartitionAdministration
         /// <summary>Runs leader elections. A partition that needs no election counts as a success.</summary>
         /// <param name="partitions">Null for all.</param>
         public async Task<Results<TopicPartition>> ElectLeadersAsync(
-            IEnumerable<TopicPartition>? partitions = null, ElectionType type = ElectionType.Preferred, CancellationToken cancellation = default) =>
+            IEnumerable<TopicPartition>? partitions = null,
+            ElectionType type = ElectionType.Preferred,
+            CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "elect a leader of",
                 // With null in the request, the response would name none of those that succeeded.
@@ -101,26 +107,34 @@ public static class PartitionAdministration
                         foreach (var result in topic.PartitionResult)
                         {
                             var partition = new TopicPartition(topic.Topic, result.PartitionId);
-                            var code = result.ErrorCode == ErrorCode.ElectionNotNeeded ? ErrorCode.None : result.ErrorCode;
+                            var code = result.ErrorCode == ErrorCode.ElectionNotNeeded
+                                ? ErrorCode.None
+                                : result.ErrorCode;
                             request.Settle(partition, code, result.ErrorMessage, true);
                         }
                     }
                 },
                 cancellation).ConfigureAwait(false);
 
-        /// <summary>Starts to move a partition to other brokers. <see cref="ListReassignmentsAsync"/> shows the progress.</summary>
+        /// <summary>
+        /// Starts to move a partition to other brokers. <see cref="ListReassignmentsAsync"/> shows the progress.
+        /// </summary>
         /// <param name="replicas">The brokers that are to hold it, the preferred leader first.</param>
         /// <exception cref="ClientException">There is no such partition or broker.</exception>
-        public async Task ReassignPartitionAsync(TopicPartition partition, IReadOnlyList<int> replicas, CancellationToken cancellation = default) =>
-            (await admin.ReassignPartitionsAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = replicas }, cancellation)
+        public async Task ReassignPartitionAsync(
+            TopicPartition partition, IReadOnlyList<int> replicas, CancellationToken cancellation = default) =>
+            (await admin.ReassignPartitionsAsync(
+                new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = replicas }, cancellation)
                 .ConfigureAwait(false)).ThrowIfFailed();
 
         /// <inheritdoc cref="ReassignPartitionAsync"/>
         /// <param name="replicas">
-        /// The brokers that are to hold each partition, the preferred leader first; null cancels a move that is in progress.
+        /// The brokers that are to hold each partition, the preferred leader first; null cancels a move that is in
+        /// progress.
         /// </param>
         public async Task<Results<TopicPartition>> ReassignPartitionsAsync(
-            IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas, CancellationToken cancellation = default) =>
+            IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> replicas,
+            CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "reassign",
                 replicas.Keys,
@@ -197,7 +211,8 @@ public static class PartitionAdministration
         return new() { Name = topic.Key, Partitions = [.. partitions] };
     }
 
-    private static Dictionary<TopicPartition, Reassignment> ReadReassignments(ListPartitionReassignmentsResponse response)
+    private static Dictionary<TopicPartition, Reassignment> ReadReassignments(
+        ListPartitionReassignmentsResponse response)
     {
         var reassignments = new Dictionary<TopicPartition, Reassignment>();
         foreach (var topic in response.Topics)
@@ -214,7 +229,9 @@ public static class PartitionAdministration
     }
 
     private static async Task ListOffsetsAsync(
-        AdminRequest<TopicPartition, FoundOffset> request, IReadOnlyDictionary<TopicPartition, OffsetSpec> partitions, bool readCommitted)
+        AdminRequest<TopicPartition, FoundOffset> request,
+        IReadOnlyDictionary<TopicPartition, OffsetSpec> partitions,
+        bool readCommitted)
     {
         var version = request.VersionOf(ApiKey.ListOffsets);
         // An older broker would mistake the negative constant of a newer offset spec for a timestamp.
@@ -237,12 +254,17 @@ public static class PartitionAdministration
             TimeoutMs = request.TimeoutMs,
             Topics =
             [
-                .. supported.GroupBy(partition => partition.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-                {
-                    Name = topic.Key,
-                    Partitions = [.. topic.Select(partition =>
-                        new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition.Partition, Timestamp = partitions[partition].Timestamp })],
-                }),
+                .. supported.GroupBy(partition => partition.Topic).Select(
+                    topic => new ListOffsetsRequest.ListOffsetsTopic
+                    {
+                        Name = topic.Key,
+                        Partitions = [.. topic.Select(partition =>
+                            new ListOffsetsRequest.ListOffsetsPartition
+                            {
+                                PartitionIndex = partition.Partition,
+                                Timestamp = partitions[partition].Timestamp,
+                            })],
+                    }),
             ],
         }).ConfigureAwait(false);
         foreach (var topic in response.Topics)

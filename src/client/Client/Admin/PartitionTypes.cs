@@ -20,7 +20,9 @@ public readonly record struct OffsetSpec
     /// <summary>The record with the largest timestamp (Kafka 3.0).</summary>
     public static OffsetSpec MaxTimestamp { get; } = new(timestamp: -3, firstVersion: 7);
 
-    /// <summary>The first record on the leader's own disks, where older ones lie in tiered storage (Kafka 3.4).</summary>
+    /// <summary>
+    /// The first record on the leader's own disks, where older ones lie in tiered storage (Kafka 3.4).
+    /// </summary>
     public static OffsetSpec EarliestLocal { get; } = new(timestamp: -4, firstVersion: 8);
 
     /// <summary>The last record in tiered storage (Kafka 3.9).</summary>
@@ -38,7 +40,9 @@ public readonly record struct OffsetSpec
 
 /// <summary>The offset that a leader has found in a partition.</summary>
 /// <param name="Offset">Null if no record matches.</param>
-/// <param name="Timestamp">The timestamp of the record found; null if the start or end of the log was requested.</param>
+/// <param name="Timestamp">
+/// The timestamp of the record found; null if the start or end of the log was requested.
+/// </param>
 /// <param name="LeaderEpoch">That of the record found, -1 where the broker does not say.</param>
 public sealed record FoundOffset(long? Offset, DateTimeOffset? Timestamp, int LeaderEpoch);
 

@@ -2,15 +2,21 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Tracks the entities of one call that have no final result yet, and the errors of those that failed. Thread-safe.</summary>
+/// <summary>
+/// Tracks the entities of one call that have no final result yet, and the errors of those that failed. Thread-safe.
+/// </summary>
 /// <param name="action">What is done to each, for the messages: "create the topic".</param>
-/// <param name="changes">Whether the call changes state, so that a retry may fail because of an earlier attempt whose response was lost.</param>
+/// <param name="changes">
+/// Whether the call changes state, so that a retry may fail because of an earlier attempt whose response was lost.
+/// </param>
 internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew)
     where TKey : notnull
 {
-    private const string UnknownOutcomeHint = " An earlier try of this call got no response, so that this may be its own effect.";
+    private const string UnknownOutcomeHint =
+        " An earlier try of this call got no response, so that this may be its own effect.";
 
-    // No key is added later, so the keys keep the caller's order. An OrderedDictionary would move all later keys at each removal.
+    // No key is added later, so the keys keep the caller's order. An OrderedDictionary would move all later keys at
+    // each removal.
     private readonly Dictionary<TKey, (ErrorCode Code, string? Message)> _lastErrorByPendingKey =
         new(keys.Distinct().Select(key => KeyValuePair.Create(key, (ErrorCode.None, (string?)null))));
     private readonly HashSet<TKey> _keysWithUnknownOutcome = [];
@@ -46,11 +52,14 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     public void EndAttempt(IEnumerable<TKey> entities, int broker)
     {
         // The query is deferred, and so runs under the lock.
-        var unmentioned = entities.Where(key => _lastErrorByPendingKey.TryGetValue(key, out var error) && error.Code == ErrorCode.None);
+        var unmentioned = entities.Where(
+            key => _lastErrorByPendingKey.TryGetValue(key, out var error) && error.Code == ErrorCode.None);
         FailPending(unmentioned, ErrorCode.UnknownServerError, $"Broker {broker} does not mention it in its response.");
     }
 
-    /// <summary>Records a broker's error for one entity. The entity fails, or stays open for a retry if the error is temporary.</summary>
+    /// <summary>
+    /// Records a broker's error for one entity. The entity fails, or stays open for a retry if the error is temporary.
+    /// </summary>
     public void Reject(TKey key, ErrorCode code, string? message)
     {
         lock (Access)
@@ -133,19 +142,23 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     }
 
     /// <summary>
-    /// The errors that admin calls retry. These are fewer than <see cref="Errors.IsRetriable"/>: an unknown topic, for example,
-    /// is a final error here.
+    /// The errors that admin calls retry. These are fewer than <see cref="Errors.IsRetriable"/>: an unknown topic, for
+    /// example, is a final error here.
     /// </summary>
     private static bool IsTemporaryError(ErrorCode code) => code is
-        ErrorCode.NotController or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
-        or ErrorCode.NotLeaderOrFollower or ErrorCode.LeaderNotAvailable or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch
+        ErrorCode.NotController or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable
+            or ErrorCode.CoordinatorLoadInProgress
+        or ErrorCode.NotLeaderOrFollower or ErrorCode.LeaderNotAvailable or ErrorCode.FencedLeaderEpoch
+        or ErrorCode.UnknownLeaderEpoch
         or ErrorCode.OffsetNotAvailable
-        or ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.ThrottlingQuotaExceeded or ErrorCode.UnstableOffsetCommit
+        or ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.ThrottlingQuotaExceeded
+        or ErrorCode.UnstableOffsetCommit
         or ErrorCode.ConcurrentTransactions;
 }
 
 /// <inheritdoc/>
-internal sealed class PendingKeys<TKey, TValue>(string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew)
+internal sealed class PendingKeys<TKey, TValue>(
+    string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew)
     : PendingKeys<TKey>(action, keys, changes, isNew)
     where TKey : notnull
 {

@@ -2,13 +2,18 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>What a quota applies to: a user, a client id, both together, or an IP address. Null parts are not part of the entity.</summary>
+/// <summary>
+/// What a quota applies to: a user, a client id, both together, or an IP address. Null parts are not part of the
+/// entity.
+/// </summary>
 public sealed record QuotaEntity(string? User = null, string? ClientId = null, string? Ip = null)
 {
     /// <summary>Stands for all names that have no quota of their own.</summary>
     public const string Default = "<default>";
 
-    /// <summary>The entity's components in the protocol's form, in which a null name means the default entity.</summary>
+    /// <summary>
+    /// The entity's components in the protocol's form, in which a null name means the default entity.
+    /// </summary>
     internal IEnumerable<(string Type, string? Name)> Parts
     {
         get
@@ -23,7 +28,8 @@ public sealed record QuotaEntity(string? User = null, string? ClientId = null, s
     internal static QuotaEntity FromParts(IEnumerable<(string Type, string? Name)> parts)
     {
         var names = parts.ToDictionary(part => part.Type, part => part.Name ?? Default);
-        return new QuotaEntity(names.GetValueOrDefault("user"), names.GetValueOrDefault("client-id"), names.GetValueOrDefault("ip"));
+        return new QuotaEntity(
+            names.GetValueOrDefault("user"), names.GetValueOrDefault("client-id"), names.GetValueOrDefault("ip"));
     }
 }
 
@@ -60,7 +66,9 @@ public static class QuotaAdministration
                     foreach (var entry in response.Entries ?? [])
                     {
                         var parts = entry.Entity.Select(part => (part.EntityType, part.EntityName));
-                        quotas.Add(QuotaEntity.FromParts(parts), entry.Values.ToDictionary(quota => quota.Key, quota => quota.Value));
+                        quotas.Add(
+                            QuotaEntity.FromParts(parts),
+                            entry.Values.ToDictionary(quota => quota.Key, quota => quota.Value));
                     }
 
                     request.Settle("", response.ErrorCode, response.ErrorMessage, quotas);
@@ -71,7 +79,10 @@ public static class QuotaAdministration
         /// <param name="quotas">By name, such as <c>producer_byte_rate</c>; a null value removes the quota.</param>
         /// <exception cref="ClientException">The cluster refuses; nothing is changed then.</exception>
         public Task AlterQuotasAsync(
-            QuotaEntity entity, IReadOnlyDictionary<string, double?> quotas, bool validateOnly = false, CancellationToken cancellation = default) =>
+            QuotaEntity entity,
+            IReadOnlyDictionary<string, double?> quotas,
+            bool validateOnly = false,
+            CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 "change the quotas",
                 admin.Calls.Routes.Controller,

@@ -3,7 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace Milena.Client;
 
 /// <summary>The outcome for each entity of a call. Some entities may fail while others succeed.</summary>
-/// <remarks>The call itself throws only when it is cancelled: look at <see cref="Errors"/>, or call <see cref="ThrowIfFailed"/>.</remarks>
+/// <remarks>
+/// The call itself throws only when it is cancelled: look at <see cref="Errors"/>, or call <see cref="ThrowIfFailed"/>.
+/// </remarks>
 public class Results<TKey>
     where TKey : notnull
 {
@@ -20,13 +22,16 @@ public class Results<TKey>
     public IReadOnlyDictionary<TKey, ClientException> Errors { get; }
 
     /// <summary>Turns all errors into one exception. Does nothing if there is none.</summary>
-    /// <exception cref="ClientException">At least one entity failed. The message names all that did, the code is that of the first.</exception>
+    /// <exception cref="ClientException">
+    /// At least one entity failed. The message names all that did, the code is that of the first.
+    /// </exception>
     public void ThrowIfFailed()
     {
         if (Errors.Count > 0)
         {
             var first = Errors.Values.First();
-            throw new ClientException(first.Code, string.Join(Environment.NewLine, Errors.Values.Select(error => error.Message)), first);
+            throw new ClientException(
+                first.Code, string.Join(Environment.NewLine, Errors.Values.Select(error => error.Message)), first);
         }
     }
 }

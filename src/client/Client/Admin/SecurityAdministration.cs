@@ -14,7 +14,8 @@ public static class SecurityAdministration
     extension(AdminClient admin)
     {
         /// <summary>The rules that match a filter; all rules if there is no filter.</summary>
-        public Task<IReadOnlyList<AclRule>> DescribeAclsAsync(AclFilter? filter = null, CancellationToken cancellation = default) =>
+        public Task<IReadOnlyList<AclRule>> DescribeAclsAsync(
+            AclFilter? filter = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyList<AclRule>>(
                 "list the ACLs",
                 admin.Calls.Routes.Any,
@@ -44,7 +45,8 @@ public static class SecurityAdministration
                 cancellation);
 
         /// <summary>Adds rules. One that exists already counts as added.</summary>
-        public async Task<Results<AclRule>> CreateAclsAsync(IEnumerable<AclRule> rules, CancellationToken cancellation = default) =>
+        public async Task<Results<AclRule>> CreateAclsAsync(
+            IEnumerable<AclRule> rules, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<AclRule, bool>(
                 "create the ACL",
                 rules,
@@ -118,14 +120,18 @@ public static class SecurityAdministration
                 },
                 cancellation);
 
-        /// <summary>The users who can log in by SCRAM, and with which mechanisms; the passwords stay with the brokers.</summary>
-        public Task<IReadOnlyDictionary<string, IReadOnlyList<ScramCredential>>> DescribeScramUsersAsync(CancellationToken cancellation = default) =>
+        /// <summary>
+        /// The users who can log in by SCRAM, and with which mechanisms; the passwords stay with the brokers.
+        /// </summary>
+        public Task<IReadOnlyDictionary<string, IReadOnlyList<ScramCredential>>> DescribeScramUsersAsync(
+            CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyDictionary<string, IReadOnlyList<ScramCredential>>>(
                 "list the users' credentials",
                 admin.Calls.Routes.Any,
                 async request =>
                 {
-                    var response = await request.RequestAsync(new DescribeUserScramCredentialsRequest { Users = null }).ConfigureAwait(false);
+                    var response = await request.RequestAsync(new DescribeUserScramCredentialsRequest { Users = null })
+                        .ConfigureAwait(false);
                     var users = new Dictionary<string, IReadOnlyList<ScramCredential>>();
                     foreach (var result in response.Results)
                     {
@@ -142,7 +148,10 @@ public static class SecurityAdministration
         /// <param name="iterations">How often it is hashed, 4096 to 16384.</param>
         /// <exception cref="ClientException">The cluster refuses it.</exception>
         public Task SetScramPasswordAsync(
-            string user, string password, ScramMechanism mechanism = ScramMechanism.Sha512, int iterations = DefaultIterations,
+            string user,
+            string password,
+            ScramMechanism mechanism = ScramMechanism.Sha512,
+            int iterations = DefaultIterations,
             CancellationToken cancellation = default)
         {
             // The password itself never leaves this process.
@@ -152,10 +161,21 @@ public static class SecurityAdministration
                 ScramMechanism.Sha256 => (HashAlgorithmName.SHA256, SHA256.HashSizeInBytes),
                 _ => (HashAlgorithmName.SHA512, SHA512.HashSizeInBytes),
             };
-            var saltedPassword = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, iterations, hash, hashBytes);
+            var saltedPassword = Rfc2898DeriveBytes.Pbkdf2(
+                Encoding.UTF8.GetBytes(password), salt, iterations, hash, hashBytes);
             return admin.AlterScramUserAsync(user, new AlterUserScramCredentialsRequest
             {
-                Upsertions = [new() { Name = user, Mechanism = (sbyte)mechanism, Iterations = iterations, Salt = salt, SaltedPassword = saltedPassword }],
+                Upsertions =
+                [
+                    new()
+                    {
+                        Name = user,
+                        Mechanism = (sbyte)mechanism,
+                        Iterations = iterations,
+                        Salt = salt,
+                        SaltedPassword = saltedPassword,
+                    },
+                ],
             }, cancellation);
         }
 
@@ -164,9 +184,15 @@ public static class SecurityAdministration
         public Task DeleteScramPasswordAsync(
             string user, ScramMechanism mechanism = ScramMechanism.Sha512, CancellationToken cancellation = default) =>
             admin.AlterScramUserAsync(
-                user, new AlterUserScramCredentialsRequest { Deletions = [new() { Name = user, Mechanism = (sbyte)mechanism }] }, cancellation);
+                user,
+                new AlterUserScramCredentialsRequest
+                {
+                    Deletions = [new() { Name = user, Mechanism = (sbyte)mechanism }],
+                },
+                cancellation);
 
-        private Task AlterScramUserAsync(string user, AlterUserScramCredentialsRequest alteration, CancellationToken cancellation) =>
+        private Task AlterScramUserAsync(
+            string user, AlterUserScramCredentialsRequest alteration, CancellationToken cancellation) =>
             admin.Calls.OnceAsync<bool>(
                 $"change the password of the user '{user}'",
                 admin.Calls.Routes.Controller,

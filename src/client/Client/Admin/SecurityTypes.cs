@@ -67,7 +67,8 @@ public sealed record AclRule(
     string Host = "*")
 {
     /// <summary>The rule in one line.</summary>
-    public override string ToString() => $"{Permission} {Principal} {Operation} on {Pattern} {ResourceType} '{ResourceName}' from {Host}";
+    public override string ToString() =>
+        $"{Permission} {Principal} {Operation} on {Pattern} {ResourceType} '{ResourceName}' from {Host}";
 }
 
 /// <summary>Selects the rules that match all given fields.</summary>

@@ -4,13 +4,16 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// Reads, changes and deletes the start offsets of share groups. Members acknowledge single records; all records below the start offset are finished.
+/// Reads, changes and deletes the start offsets of share groups. Members acknowledge single records; all records below
+/// the start offset are finished.
 /// </summary>
 public static class ShareOffsetAdministration
 {
     extension(AdminClient admin)
     {
-        /// <summary>The start offset (the first unfinished record) of each partition that a group has begun to read.</summary>
+        /// <summary>
+        /// The start offset (the first unfinished record) of each partition that a group has begun to read.
+        /// </summary>
         public Task<Results<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>> ListShareOffsetsAsync(
             IEnumerable<string> groups, CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>(
@@ -22,11 +25,16 @@ public static class ShareOffsetAdministration
                     var response = await request.RequestAsync(new DescribeShareGroupOffsetsRequest
                     {
                         Groups = [.. request.Keys.Select(group =>
-                            new DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup { GroupId = group, Topics = null })],
+                            new DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup
+                            {
+                                GroupId = group,
+                                Topics = null,
+                            })],
                     }).ConfigureAwait(false);
                     foreach (var group in response.Groups)
                     {
-                        request.Settle(group.GroupId, FindFirstError(group), group.ErrorMessage, ReadStartOffsets(group));
+                        request.Settle(
+                            group.GroupId, FindFirstError(group), group.ErrorMessage, ReadStartOffsets(group));
                     }
                 },
                 cancellation);
@@ -34,7 +42,9 @@ public static class ShareOffsetAdministration
         /// <summary>Changes the start offsets of a share group. The group must have no members.</summary>
         /// <param name="offsets">The next record to read, for each partition to change.</param>
         public async Task<Results<TopicPartition>> AlterShareOffsetsAsync(
-            string group, IReadOnlyDictionary<TopicPartition, long> offsets, CancellationToken cancellation = default) =>
+            string group,
+            IReadOnlyDictionary<TopicPartition, long> offsets,
+            CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 $"change the offset of the share group '{group}' in",
                 offsets.Keys,
@@ -76,7 +86,10 @@ public static class ShareOffsetAdministration
                     {
                         GroupId = group,
                         Topics = [.. request.Keys.Select(
-                            topic => new DeleteShareGroupOffsetsRequest.DeleteShareGroupOffsetsRequestTopic { TopicName = topic })],
+                            topic => new DeleteShareGroupOffsetsRequest.DeleteShareGroupOffsetsRequestTopic
+                            {
+                                TopicName = topic,
+                            })],
                     }).ConfigureAwait(false);
                     if (request.Accepts(response.ErrorCode, response.ErrorMessage))
                     {
@@ -90,7 +103,8 @@ public static class ShareOffsetAdministration
                 changes: true).ConfigureAwait(false);
     }
 
-    private static ErrorCode FindFirstError(DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup group)
+    private static ErrorCode FindFirstError(
+        DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup group)
     {
         if (group.ErrorCode != ErrorCode.None)
         {

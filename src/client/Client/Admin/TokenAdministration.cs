@@ -2,7 +2,9 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Makes and manages delegation tokens, with which a process acts for a user without knowing the password.</summary>
+/// <summary>
+/// Makes and manages delegation tokens, with which a process acts for a user without knowing the password.
+/// </summary>
 public static class TokenAdministration
 {
     private const string UserPrefix = "User:";
@@ -12,9 +14,13 @@ public static class TokenAdministration
         /// <summary>Creates a token for the user that this client is logged in as.</summary>
         /// <param name="renewers">Principals that may renew it besides the owner, such as <c>User:alice</c>.</param>
         /// <param name="maxLifetime">Null for the brokers' setting.</param>
-        /// <exception cref="ClientException">The cluster has no tokens, or this connection is not logged in.</exception>
+        /// <exception cref="ClientException">
+        /// The cluster has no tokens, or this connection is not logged in.
+        /// </exception>
         public Task<DelegationToken> CreateDelegationTokenAsync(
-            IReadOnlyCollection<string>? renewers = null, TimeSpan? maxLifetime = null, CancellationToken cancellation = default) =>
+            IReadOnlyCollection<string>? renewers = null,
+            TimeSpan? maxLifetime = null,
+            CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<DelegationToken>(
                 "create a delegation token",
                 admin.Calls.Routes.Controller,
@@ -25,11 +31,13 @@ public static class TokenAdministration
                         OwnerPrincipalType = null,
                         OwnerPrincipalName = null,
                         MaxLifetimeMs = ToProtocolDuration(maxLifetime),
-                        Renewers = [.. (renewers ?? []).Select(ParsePrincipal).Select(name => new CreateDelegationTokenRequest.CreatableRenewers
-                        {
-                            PrincipalType = name.Type,
-                            PrincipalName = name.Name
-                        })],
+                        Renewers = [.. (renewers ?? [])
+                            .Select(ParsePrincipal)
+                            .Select(name => new CreateDelegationTokenRequest.CreatableRenewers
+                            {
+                                PrincipalType = name.Type,
+                                PrincipalName = name.Name
+                            })],
                     }).ConfigureAwait(false);
                     var token = new DelegationToken(
                         response.TokenId,
@@ -69,7 +77,8 @@ public static class TokenAdministration
         /// <summary>Makes a token expire.</summary>
         /// <param name="after">Null for at once.</param>
         /// <exception cref="ClientException">There is no such token, or this client may not expire it.</exception>
-        public Task ExpireDelegationTokenAsync(ReadOnlyMemory<byte> hmac, TimeSpan? after = null, CancellationToken cancellation = default) =>
+        public Task ExpireDelegationTokenAsync(
+            ReadOnlyMemory<byte> hmac, TimeSpan? after = null, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<bool>(
                 "end the delegation token",
                 admin.Calls.Routes.Controller,
@@ -111,15 +120,16 @@ public static class TokenAdministration
     /// <returns>Milliseconds, or -1 if no duration is given.</returns>
     private static long ToProtocolDuration(TimeSpan? duration) => (long?)duration?.TotalMilliseconds ?? -1;
 
-    private static DelegationToken ToDelegationToken(DescribeDelegationTokenResponse.DescribedDelegationToken token) => new(
-        token.TokenId,
-        token.Hmac,
-        $"{token.PrincipalType}:{token.PrincipalName}",
-        $"{token.TokenRequesterPrincipalType}:{token.TokenRequesterPrincipalName}",
-        DateTimeOffset.FromUnixTimeMilliseconds(token.IssueTimestamp),
-        DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiryTimestamp),
-        DateTimeOffset.FromUnixTimeMilliseconds(token.MaxTimestamp),
-        [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")]);
+    private static DelegationToken ToDelegationToken(DescribeDelegationTokenResponse.DescribedDelegationToken token) =>
+        new(
+            token.TokenId,
+            token.Hmac,
+            $"{token.PrincipalType}:{token.PrincipalName}",
+            $"{token.TokenRequesterPrincipalType}:{token.TokenRequesterPrincipalName}",
+            DateTimeOffset.FromUnixTimeMilliseconds(token.IssueTimestamp),
+            DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiryTimestamp),
+            DateTimeOffset.FromUnixTimeMilliseconds(token.MaxTimestamp),
+            [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")]);
 
     private static (string Type, string Name) ParsePrincipal(string principal)
     {

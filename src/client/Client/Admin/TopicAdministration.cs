@@ -8,16 +8,23 @@ public static class TopicAdministration
 {
     private const int PartitionsPerResponse = 2000;
 
-    /// <summary>From this version on, DeleteTopics requests have another layout, and may identify topics by id.</summary>
+    /// <summary>
+    /// From this version on, DeleteTopics requests have another layout, and may identify topics by id.
+    /// </summary>
     private const short FirstDeleteVersionWithTopicIds = 6;
 
     extension(AdminClient admin)
     {
         /// <summary>Creates a topic.</summary>
-        /// <param name="partitions">Null for the brokers' default. The same holds for <paramref name="replicationFactor"/>.</param>
+        /// <param name="partitions">
+        /// Null for the brokers' default. The same holds for <paramref name="replicationFactor"/>.
+        /// </param>
         /// <exception cref="ClientException">The topic exists already, or cannot be created.</exception>
         public async Task<CreatedTopic> CreateTopicAsync(
-            string name, int? partitions = null, int? replicationFactor = null, IReadOnlyDictionary<string, string>? configs = null,
+            string name,
+            int? partitions = null,
+            int? replicationFactor = null,
+            IReadOnlyDictionary<string, string>? configs = null,
             CancellationToken cancellation = default)
         {
             var topic = new NewTopic(name, partitions, replicationFactor) { Configs = configs };
@@ -25,8 +32,12 @@ public static class TopicAdministration
             return results[name];
         }
 
-        /// <summary>Creates the topics that do not exist. The others stay as they are, and need no right to create them.</summary>
-        /// <exception cref="ClientException">A missing topic cannot be created, or the cluster does not respond.</exception>
+        /// <summary>
+        /// Creates the topics that do not exist. The others stay as they are, and need no right to create them.
+        /// </summary>
+        /// <exception cref="ClientException">
+        /// A missing topic cannot be created, or the cluster does not respond.
+        /// </exception>
         public async Task EnsureTopicsAsync(IEnumerable<NewTopic> topics, CancellationToken cancellation = default)
         {
             var existing = await admin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
@@ -34,7 +45,8 @@ public static class TopicAdministration
             var created = await admin.CreateTopicsAsync(missing, cancellation: cancellation).ConfigureAwait(false);
 
             // Another client may have created a topic meanwhile.
-            if (created.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.TopicAlreadyExists) is { } rejection)
+            if (created.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.TopicAlreadyExists)
+                is { } rejection)
             {
                 throw new ClientException(rejection.Code, rejection.Message, rejection);
             }
@@ -62,7 +74,8 @@ public static class TopicAdministration
                     {
                         var configs = topic.Configs?.ToDictionary(config => config.Name, config => config.Value);
                         request.Settle(topic.Name, topic.ErrorCode, topic.ErrorMessage,
-                            new CreatedTopic(topic.Name, topic.TopicId, topic.NumPartitions, topic.ReplicationFactor, configs));
+                            new CreatedTopic(
+                                topic.Name, topic.TopicId, topic.NumPartitions, topic.ReplicationFactor, configs));
                     }
                 },
                 cancellation,
@@ -82,8 +95,8 @@ public static class TopicAdministration
 
         /// <summary>Deletes a topic by its id, so that a later one of the same name stays.</summary>
         /// <exception cref="ClientException">
-        /// There is no such topic, or it cannot be deleted. <see cref="ErrorCode.UnsupportedVersion"/>: the cluster is older than Kafka 2.8,
-        /// which brought such ids.
+        /// There is no such topic, or it cannot be deleted. <see cref="ErrorCode.UnsupportedVersion"/>: the cluster is
+        /// older than Kafka 2.8, which brought such ids.
         /// </exception>
         public async Task DeleteTopicAsync(Guid id, CancellationToken cancellation = default)
         {
@@ -95,14 +108,22 @@ public static class TopicAdministration
                 {
                     if (request.VersionOf(ApiKey.DeleteTopics) < FirstDeleteVersionWithTopicIds)
                     {
-                        request.Settle(id, ErrorCode.UnsupportedVersion, "the cluster deletes topics by their names alone.", false);
+                        request.Settle(
+                            id,
+                            ErrorCode.UnsupportedVersion,
+                            "the cluster deletes topics by their names alone.",
+                            false);
                         return;
                     }
 
                     var response = await request.RequestAsync(new DeleteTopicsRequest
                     {
                         TimeoutMs = request.TimeoutMs,
-                        Topics = [.. request.Keys.Select(topic => new DeleteTopicsRequest.DeleteTopicState { TopicId = topic })],
+                        Topics =
+                        [
+                            .. request.Keys.Select(
+                                topic => new DeleteTopicsRequest.DeleteTopicState { TopicId = topic }),
+                        ],
                     }).ConfigureAwait(false);
                     foreach (var topic in response.Responses)
                     {
@@ -119,8 +140,11 @@ public static class TopicAdministration
             results.ThrowIfFailed();
         }
 
-        /// <summary>Deletes topics with all their records. The result has an error for each that is unknown or refused.</summary>
-        public async Task<Results<string>> DeleteTopicsAsync(IEnumerable<string> names, CancellationToken cancellation = default)
+        /// <summary>
+        /// Deletes topics with all their records. The result has an error for each that is unknown or refused.
+        /// </summary>
+        public async Task<Results<string>> DeleteTopicsAsync(
+            IEnumerable<string> names, CancellationToken cancellation = default)
         {
             string[] topicNames = [.. names];
             Array.ForEach(topicNames, admin.Calls.OnTopicDeleting);
@@ -130,7 +154,12 @@ public static class TopicAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    var deletion = new DeleteTopicsRequest { TimeoutMs = request.TimeoutMs, Topics = [], TopicNames = [] };
+                    var deletion = new DeleteTopicsRequest
+                    {
+                        TimeoutMs = request.TimeoutMs,
+                        Topics = [],
+                        TopicNames = [],
+                    };
                     if (request.VersionOf(ApiKey.DeleteTopics) >= FirstDeleteVersionWithTopicIds)
                     {
                         deletion.Topics.AddRange(
@@ -153,7 +182,8 @@ public static class TopicAdministration
 
         /// <summary>All topics that this client may see, in the order of their names.</summary>
         /// <param name="includeInternal">Whether to include internal topics, which only the brokers write to.</param>
-        public Task<IReadOnlyList<TopicListing>> ListTopicsAsync(bool includeInternal = false, CancellationToken cancellation = default) =>
+        public Task<IReadOnlyList<TopicListing>> ListTopicsAsync(
+            bool includeInternal = false, CancellationToken cancellation = default) =>
             admin.Calls.OnceAsync<IReadOnlyList<TopicListing>>(
                 "list the topics",
                 admin.Calls.Routes.Any,
@@ -175,11 +205,16 @@ public static class TopicAdministration
         /// <exception cref="ClientException">There is no such topic, or this client may not see it.</exception>
         public async Task<TopicDescription> DescribeTopicAsync(
             string name, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
-            (await admin.DescribeTopicsAsync([name], includeAuthorizedOperations, cancellation).ConfigureAwait(false))[name];
+            (await admin.DescribeTopicsAsync([name], includeAuthorizedOperations, cancellation)
+                .ConfigureAwait(false))[name];
 
-        /// <summary>Describes topics with their partitions. The result has an error for each that is unknown or refused.</summary>
+        /// <summary>
+        /// Describes topics with their partitions. The result has an error for each that is unknown or refused.
+        /// </summary>
         public Task<Results<string, TopicDescription>> DescribeTopicsAsync(
-            IEnumerable<string> names, bool includeAuthorizedOperations = false, CancellationToken cancellation = default) =>
+            IEnumerable<string> names,
+            bool includeAuthorizedOperations = false,
+            CancellationToken cancellation = default) =>
             admin.Calls.ForEachAsync<string, TopicDescription>(
                 "describe the topic",
                 names,
@@ -199,7 +234,8 @@ public static class TopicAdministration
         /// <param name="total">The total number of partitions afterwards.</param>
         /// <exception cref="ClientException">There is no such topic, or it has as many already.</exception>
         public async Task CreatePartitionsAsync(string topic, int total, CancellationToken cancellation = default) =>
-            (await admin.CreatePartitionsAsync([new NewPartitions(topic, total)], cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
+            (await admin.CreatePartitionsAsync([new NewPartitions(topic, total)], cancellation: cancellation)
+                .ConfigureAwait(false)).ThrowIfFailed();
 
         /// <summary>Adds partitions to topics. The result has an error for each topic that is refused.</summary>
         /// <param name="validateOnly">Checks everything and creates nothing.</param>
@@ -224,7 +260,10 @@ public static class TopicAdministration
                                 Name = name,
                                 Count = requestsByTopic[name].Total,
                                 Assignments = requestsByTopic[name].Replicas?.Select(
-                                    brokers => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = [.. brokers] }).ToList(),
+                                    brokers => new CreatePartitionsRequest.CreatePartitionsAssignment
+                                    {
+                                        BrokerIds = [.. brokers],
+                                    }).ToList(),
                             }),
                         ],
                     }).ConfigureAwait(false);
@@ -259,7 +298,8 @@ public static class TopicAdministration
         {
             if (!byName.TryAdd(nameOf(entry), entry))
             {
-                throw new ArgumentException($"The topic '{nameOf(entry)}' is named twice in one call.", nameof(entries));
+                throw new ArgumentException(
+                    $"The topic '{nameOf(entry)}' is named twice in one call.", nameof(entries));
             }
         }
 
@@ -297,8 +337,11 @@ public static class TopicAdministration
         return creatable;
     }
 
-    /// <summary>Uses the paginated API of Kafka 3.8 and later, which also reports the eligible leader replicas.</summary>
-    private static async Task DescribeByPagesAsync(AdminRequest<string, TopicDescription> request, bool includeAuthorizedOperations)
+    /// <summary>
+    /// Uses the paginated API of Kafka 3.8 and later, which also reports the eligible leader replicas.
+    /// </summary>
+    private static async Task DescribeByPagesAsync(
+        AdminRequest<string, TopicDescription> request, bool includeAuthorizedOperations)
     {
         var partitions = new Dictionary<string, List<PartitionDescription>>();
         DescribeTopicPartitionsRequest.CursorStruct? cursor = null;
@@ -310,7 +353,8 @@ public static class TopicAdministration
                 Cursor = cursor,
                 Topics =
                 [
-                    .. request.Keys.Order(StringComparer.Ordinal).Select(name => new DescribeTopicPartitionsRequest.TopicRequest { Name = name })
+                    .. request.Keys.Order(StringComparer.Ordinal)
+                        .Select(name => new DescribeTopicPartitionsRequest.TopicRequest { Name = name })
                 ],
             }).ConfigureAwait(false);
             cursor = null;
@@ -338,16 +382,23 @@ public static class TopicAdministration
                 var continuesOnNextPage = cursor?.TopicName == topic.Name;
                 if (!continuesOnNextPage)
                 {
-                    var operations = includeAuthorizedOperations ? AuthorizedOperations.Of(topic.TopicAuthorizedOperations) : null;
+                    var operations = includeAuthorizedOperations
+                        ? AuthorizedOperations.Of(topic.TopicAuthorizedOperations)
+                        : null;
                     request.Settle(
-                        topic.Name!, topic.ErrorCode, null, new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, topicPartitions, operations));
+                        topic.Name!,
+                        topic.ErrorCode,
+                        null,
+                        new TopicDescription(
+                            topic.Name!, topic.TopicId, topic.IsInternal, topicPartitions, operations));
                 }
             }
         }
         while (cursor is not null);
     }
 
-    private static async Task DescribeByMetadataAsync(AdminRequest<string, TopicDescription> request, bool includeAuthorizedOperations)
+    private static async Task DescribeByMetadataAsync(
+        AdminRequest<string, TopicDescription> request, bool includeAuthorizedOperations)
     {
         var response = await request.RequestAsync(new MetadataRequest
         {
@@ -368,7 +419,8 @@ public static class TopicAdministration
                     partition.OfflineReplicas,
                     EligibleLeaders: null));
             var operations = AuthorizedOperations.Of(topic.TopicAuthorizedOperations);
-            var description = new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, [.. partitions], operations);
+            var description =
+                new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, [.. partitions], operations);
             request.Settle(topic.Name!, topic.ErrorCode, null, description);
         }
     }

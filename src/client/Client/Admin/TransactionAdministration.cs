@@ -15,11 +15,18 @@ public sealed record TransactionDescription(
     IReadOnlyList<TopicPartition> Partitions);
 
 /// <summary>What a partition's leader remembers of a producer.</summary>
-/// <param name="LastSequence">Null if the broker reports none for the producer. The same holds for <paramref name="LastTimestamp"/>.</param>
+/// <param name="LastSequence">
+/// Null if the broker reports none for the producer. The same holds for <paramref name="LastTimestamp"/>.
+/// </param>
 /// <param name="CoordinatorEpoch">That of its last marker, null for none.</param>
 /// <param name="TransactionStart">The first offset of its open transaction, null for none.</param>
 public sealed record ProducerState(
-    long ProducerId, int ProducerEpoch, int? LastSequence, DateTimeOffset? LastTimestamp, int? CoordinatorEpoch, long? TransactionStart);
+    long ProducerId,
+    int ProducerEpoch,
+    int? LastSequence,
+    DateTimeOffset? LastTimestamp,
+    int? CoordinatorEpoch,
+    long? TransactionStart);
 
 /// <summary>Finds transactions that hang, and ends them.</summary>
 public static class TransactionAdministration
@@ -31,7 +38,9 @@ public static class TransactionAdministration
         /// <param name="longerThan">Only transactions that have been open for longer (Kafka 3.8).</param>
         /// <exception cref="ClientException">A broker does not say which transactions it coordinates.</exception>
         public async Task<IReadOnlyList<TransactionListing>> ListTransactionsAsync(
-            IReadOnlyCollection<string>? states = null, TimeSpan? longerThan = null, CancellationToken cancellation = default)
+            IReadOnlyCollection<string>? states = null,
+            TimeSpan? longerThan = null,
+            CancellationToken cancellation = default)
         {
             var transactions = await admin.Calls.GatherAsync<TransactionListing>(
                 "list the transactions of broker",
@@ -43,7 +52,8 @@ public static class TransactionAdministration
                         DurationFilter = (long?)longerThan?.TotalMilliseconds ?? -1,
                     }).ConfigureAwait(false);
                     var listings = response.TransactionStates.ConvertAll(
-                        state => new TransactionListing(state.TransactionalId, state.ProducerId, state.TransactionState));
+                        state =>
+                            new TransactionListing(state.TransactionalId, state.ProducerId, state.TransactionState));
                     request.Settle(request.Broker, response.ErrorCode, null, listings);
                 },
                 cancellation).ConfigureAwait(false);
@@ -65,7 +75,8 @@ public static class TransactionAdministration
                     foreach (var state in response.TransactionStates)
                     {
                         var partitions = state.Topics.SelectMany(
-                            topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Topic, partition));
+                            topic => topic.Partitions,
+                            (topic, partition) => new TopicPartition(topic.Topic, partition));
                         var description = new TransactionDescription(
                             state.TransactionalId,
                             state.TransactionState,
@@ -113,11 +124,15 @@ public static class TransactionAdministration
                 cancellation);
 
         /// <summary>
-        /// Aborts a hanging transaction in one partition: a transaction that its coordinator has forgotten, and that blocks read-committed consumers.
+        /// Aborts a hanging transaction in one partition: a transaction that its coordinator has forgotten, and that
+        /// blocks read-committed consumers.
         /// </summary>
         /// <param name="producer">As <see cref="DescribeProducersAsync"/> lists it, with an open transaction.</param>
-        /// <exception cref="ClientException">The producer's state has changed meanwhile, or this client is not authorized.</exception>
-        public async Task AbortTransactionAsync(TopicPartition partition, ProducerState producer, CancellationToken cancellation = default)
+        /// <exception cref="ClientException">
+        /// The producer's state has changed meanwhile, or this client is not authorized.
+        /// </exception>
+        public async Task AbortTransactionAsync(
+            TopicPartition partition, ProducerState producer, CancellationToken cancellation = default)
         {
             var results = await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "abort the transaction in",
@@ -133,7 +148,8 @@ public static class TransactionAdministration
                             {
                                 ProducerId = producer.ProducerId,
                                 ProducerEpoch = (short)producer.ProducerEpoch,
-                                // If the producer has no earlier marker in the partition, no coordinator epoch is known.
+                                // If the producer has no earlier marker in the partition, no coordinator epoch is
+                                // known.
                                 CoordinatorEpoch = producer.CoordinatorEpoch ?? 0,
                                 TransactionResult = false,
                                 Topics = [new() { Name = partition.Topic, PartitionIndexes = [partition.Partition] }],
@@ -148,9 +164,11 @@ public static class TransactionAdministration
         }
 
         /// <summary>
-        /// Fences transactional producers, and aborts their open transactions. A producer that restarts with the same id works again.
+        /// Fences transactional producers, and aborts their open transactions. A producer that restarts with the same
+        /// id works again.
         /// </summary>
-        public async Task<Results<string>> FenceProducersAsync(IEnumerable<string> transactionalIds, CancellationToken cancellation = default) =>
+        public async Task<Results<string>> FenceProducersAsync(
+            IEnumerable<string> transactionalIds, CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<string, bool>(
                 "fence the producer",
                 transactionalIds,
@@ -159,7 +177,11 @@ public static class TransactionAdministration
                 {
                     // InitProducerId increases the producer epoch, which fences the previous producer.
                     var response = await request.RequestAsync(
-                        new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = request.TimeoutMs }).ConfigureAwait(false);
+                        new InitProducerIdRequest
+                        {
+                            TransactionalId = id,
+                            TransactionTimeoutMs = request.TimeoutMs,
+                        }).ConfigureAwait(false);
                     request.Settle(id, response.ErrorCode, null, true);
                 })),
                 cancellation).ConfigureAwait(false);
@@ -179,5 +201,6 @@ public static class TransactionAdministration
             transactionStart);
     }
 
-    private static DateTimeOffset? ToTimestampOrNull(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+    private static DateTimeOffset? ToTimestampOrNull(long milliseconds) =>
+        milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 }

@@ -20,5 +20,6 @@ internal sealed class Backoff(ClientOptions options)
         return delay * jitterFactor;
     }
 
-    public Task WaitAsync(int attempts, CancellationToken cancellation) => Task.Delay(GetDelay(attempts), options.Time, cancellation);
+    public Task WaitAsync(int attempts, CancellationToken cancellation) =>
+        Task.Delay(GetDelay(attempts), options.Time, cancellation);
 }

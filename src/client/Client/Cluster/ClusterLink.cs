@@ -7,7 +7,8 @@ using Milena.Wire;
 namespace Milena.Client;
 
 /// <summary>
-/// The purpose of a connection. Brokers respond in order, so each purpose has its own connection: a waiting fetch must not block other requests.
+/// The purpose of a connection. Brokers respond in order, so each purpose has its own connection: a waiting fetch must
+/// not block other requests.
 /// </summary>
 internal enum ConnectionUse
 {
@@ -26,16 +27,21 @@ internal enum ConnectionUse
     KeyReads,
 }
 
-/// <summary>A client's connections to the brokers, and its cached metadata. Shared by all producers and consumers of the client.</summary>
-internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<BrokerView> bootstrap, ClientOptions options) : IAsyncDisposable
+/// <summary>
+/// A client's connections to the brokers, and its cached metadata. Shared by all producers and consumers of the client.
+/// </summary>
+internal sealed partial class ClusterLink(
+    ITransport transport, IReadOnlyList<BrokerView> bootstrap, ClientOptions options) : IAsyncDisposable
 {
     /// <summary>
-    /// A known topic counts as deleted after it has been missing this long. A broker that has just started or was cut off may briefly not know it.
+    /// A known topic counts as deleted after it has been missing this long. A broker that has just started or was cut
+    /// off may briefly not know it.
     /// </summary>
     private static readonly TimeSpan MissingTopicGracePeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The topics in use, and whether brokers may auto-create each. Once a topic was found, only a new use may create it again after its deletion.
+    /// The topics in use, and whether brokers may auto-create each. Once a topic was found, only a new use may create
+    /// it again after its deletion.
     /// </summary>
     private readonly ConcurrentDictionary<string, bool> _autoCreateByTopic = new();
     private readonly Dictionary<(int Broker, ConnectionUse Use, int Lane), Task<IBrokerConnection>> _connections = [];
@@ -62,7 +68,9 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
 
     public Backoff Backoff { get; } = new(options);
 
-    public Outages Outages => LazyInitializer.EnsureInitialized(ref _outages, () => new Outages(() => View, bootstrap, Options.Time, _logger));
+    public Outages Outages =>
+        LazyInitializer.EnsureInitialized(
+            ref _outages, () => new Outages(() => View, bootstrap, Options.Time, _logger));
 
     public ClusterView View => Volatile.Read(ref _view);
 
@@ -71,12 +79,18 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
 
     public bool IsStale => Options.Time.GetElapsedTime(Volatile.Read(ref _refreshedAt)) > Options.MetadataMaxAge;
 
-    /// <summary>Another link to the same cluster over the same transport, with connections and metadata of its own.</summary>
+    /// <summary>
+    /// Another link to the same cluster over the same transport, with connections and metadata of its own.
+    /// </summary>
     public ClusterLink WithOptions(ClientOptions other) => new(transport, bootstrap, other) { OwnsTransport = false };
 
     /// <summary>A topic with its partitions. The first use creates it, if the brokers auto-create topics.</summary>
-    /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
-    /// <param name="calledAt">When the call began, if it first had to wait for other calls. The timeout counts from then; null for now.</param>
+    /// <exception cref="ClientException">
+    /// There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.
+    /// </exception>
+    /// <param name="calledAt">
+    /// When the call began, if it first had to wait for other calls. The timeout counts from then; null for now.
+    /// </param>
     public ValueTask<TopicView> GetTopicAsync(string topic, CancellationToken cancellation, long? calledAt = null)
     {
         if (View.Topics.TryGetValue(topic, out var cached))
@@ -88,7 +102,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     }
 
     /// <summary>
-    /// A topic with its partitions, or null if it was deleted. Never creates it again: fetching or committing must not restore a deleted topic.
+    /// A topic with its partitions, or null if it was deleted. Never creates it again: fetching or committing must not
+    /// restore a deleted topic.
     /// </summary>
     /// <exception cref="ClientException">
     /// There never was such a topic, or there is no broker, within <see cref="ClientOptions.CallTimeout"/>.
@@ -104,7 +119,9 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     }
 
     /// <summary>A topic with its partitions. Never creates it.</summary>
-    /// <exception cref="ClientException">There is no such topic, or no broker within <see cref="ClientOptions.CallTimeout"/>.</exception>
+    /// <exception cref="ClientException">
+    /// There is no such topic, or no broker within <see cref="ClientOptions.CallTimeout"/>.
+    /// </exception>
     public async ValueTask<TopicView> GetExistingTopicAsync(string topic, CancellationToken cancellation)
     {
         if (View.Topics.TryGetValue(topic, out var known))
@@ -113,7 +130,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         }
 
         var isAdded = _autoCreateByTopic.TryAdd(topic, false);
-        if (await FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation, mayCreate: false).ConfigureAwait(false) is { } found)
+        if (await FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation, mayCreate: false)
+            .ConfigureAwait(false) is { } found)
         {
             return found;
         }
@@ -126,7 +144,9 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' does not exist.");
     }
 
-    /// <summary>Includes topics in <see cref="View"/> from the next refresh on, also topics that are created later.</summary>
+    /// <summary>
+    /// Includes topics in <see cref="View"/> from the next refresh on, also topics that are created later.
+    /// </summary>
     public void TrackTopics(IEnumerable<string> topics)
     {
         foreach (var topic in topics)
@@ -141,13 +161,14 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     {
         using var response = await QueryAnyAsync<MetadataResponse>(
             ApiKey.Metadata, new MetadataRequest { Topics = null }, cancellation).ConfigureAwait(false);
-        return [.. response.Message.Topics.Where(topic => topic is { IsInternal: false, Name: not null, ErrorCode: ErrorCode.None })
+        return [.. response.Message.Topics.Where(
+            topic => topic is { IsInternal: false, Name: not null, ErrorCode: ErrorCode.None })
             .Select(topic => topic.Name!)];
     }
 
     /// <summary>
-    /// Allocates a lane: a separate set of connections, so that one consumer's waiting requests do not block another's. End it with
-    /// <see cref="CloseLaneAsync"/>.
+    /// Allocates a lane: a separate set of connections, so that one consumer's waiting requests do not block another's.
+    /// End it with <see cref="CloseLaneAsync"/>.
     /// </summary>
     public int OpenLane() => Interlocked.Increment(ref _lastLaneId);
 
@@ -164,7 +185,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             }
         }
 
-        // Do not wait for connections that are still opening: to an unreachable machine, that takes until RequestTimeout.
+        // Do not wait for connections that are still opening: to an unreachable machine, that takes until
+        // RequestTimeout.
         var connectionsByCompletion = connections.ToLookup(connection => connection.IsCompleted);
         _ = CloseConnectionsAsync(connectionsByCompletion[false]);
         await CloseConnectionsAsync(connectionsByCompletion[true]).ConfigureAwait(false);
@@ -178,13 +200,20 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     /// <exception cref="IOException">It cannot be reached, or the connection is lost.</exception>
     /// <exception cref="TimeoutException">It did not respond in time.</exception>
     public async Task<Answer<T>> RequestAsync<T>(
-        int broker, ConnectionUse use, ApiKey key, IRequestMessage request, CancellationToken cancellation, TimeSpan? timeout = null, int lane = 0)
+        int broker,
+        ConnectionUse use,
+        ApiKey key,
+        IRequestMessage request,
+        CancellationToken cancellation,
+        TimeSpan? timeout = null,
+        int lane = 0)
         where T : IResponseMessage
     {
         try
         {
             var connection = await ConnectAsync(broker, use, cancellation, lane).ConfigureAwait(false);
-            var response = await connection.AskAsync<T>(key, request, timeout ?? Options.RequestTimeout, cancellation).ConfigureAwait(false);
+            var response = await connection.AskAsync<T>(key, request, timeout ?? Options.RequestTimeout, cancellation)
+                .ConfigureAwait(false);
             _unresponsiveBrokers.TryRemove(broker, out _);
             return response;
         }
@@ -217,7 +246,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         {
             try
             {
-                return await RequestAsync<T>(broker.Id, ConnectionUse.Calls, key, request, cancellation).ConfigureAwait(false);
+                return await RequestAsync<T>(broker.Id, ConnectionUse.Calls, key, request, cancellation)
+                    .ConfigureAwait(false);
             }
             catch (Exception e) when (Errors.IsLostConnection(e))
             {
@@ -234,11 +264,13 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
 
         var addresses = string.Join(", ", bootstrap.Select(broker => $"{broker.Host}:{broker.Port}"));
         var reason = lastError?.Message.Replace($"{addresses} cannot be reached: ", "", StringComparison.Ordinal);
-        throw new ClientException(ErrorCode.NetworkException, $"No broker responds at {addresses}: {reason}", lastError);
+        throw new ClientException(
+            ErrorCode.NetworkException, $"No broker responds at {addresses}: {reason}", lastError);
     }
 
     /// <summary>The connection to a broker for one use. Opens a new one if there is no working connection.</summary>
-    public Task<IBrokerConnection> ConnectAsync(int broker, ConnectionUse use, CancellationToken cancellation, int lane = 0)
+    public Task<IBrokerConnection> ConnectAsync(
+        int broker, ConnectionUse use, CancellationToken cancellation, int lane = 0)
     {
         if (!transport.RespondsInOrder)
         {
@@ -313,12 +345,15 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     {
         var address = View.Brokers.GetValueOrDefault(broker) ?? bootstrap.FirstOrDefault(view => view.Id == broker)
             ?? throw new IOException($"Broker {broker} is no part of the cluster now.");
-        var connecting = transport.ConnectAsync(address.Host, address.Port, Options.ClientId, Options.RequestTimeout, _closing.Token);
+        var connecting = transport.ConnectAsync(
+            address.Host, address.Port, Options.ClientId, Options.RequestTimeout, _closing.Token);
         _ = Outages.WatchAsync(address, connecting, _closing.Token);
         return connecting;
     }
 
-    /// <param name="isNewUse">Whether a topic that was deleted may be created again. Null is returned only where it may not.</param>
+    /// <param name="isNewUse">
+    /// Whether a topic that was deleted may be created again. Null is returned only where it may not.
+    /// </param>
     /// <param name="mayCreate">Whether a topic that never was in use may be created.</param>
     private async Task<TopicView?> FindTopicAsync(
         string topic, bool isNewUse, long? calledAt, CancellationToken cancellation, bool mayCreate = true)
@@ -376,8 +411,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         && Options.Time.GetElapsedTime(missingSince) >= MissingTopicGracePeriod;
 
     /// <param name="isFullRefresh">
-    /// False requests only the topics that are not known yet. Otherwise an application with thousands of topics would fetch them
-    /// all for each new topic.
+    /// False requests only the topics that are not known yet. Otherwise an application with thousands of topics would
+    /// fetch them all for each new topic.
     /// </param>
     private Task RefreshAsync(bool isFullRefresh, CancellationToken cancellation)
     {
@@ -399,7 +434,9 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         return refreshing.WaitAsync(cancellation);
     }
 
-    /// <param name="previousRefresh">The previous refresh. It must finish first, because each refresh builds on the current view.</param>
+    /// <param name="previousRefresh">
+    /// The previous refresh. It must finish first, because each refresh builds on the current view.
+    /// </param>
     private async Task FetchMetadataAsync(Task previousRefresh, bool isFullRefresh)
     {
         await previousRefresh.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -432,7 +469,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     }
 
     /// <param name="topics">
-    /// The topics, each with whether brokers may auto-create it. That flag applies to a whole request, so up to two requests are sent.
+    /// The topics, each with whether brokers may auto-create it. That flag applies to a whole request, so up to two
+    /// requests are sent.
     /// </param>
     private async Task<ClusterView> FetchClusterViewAsync(KeyValuePair<string, bool>[] topics)
     {
@@ -459,11 +497,14 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
                 AllowAutoTopicCreation = mayCreate,
                 Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })]
             };
-            using var response = await QueryAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _closing.Token).ConfigureAwait(false);
+            using var response =
+                await QueryAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _closing.Token).ConfigureAwait(false);
             return ClusterView.FromResponse(response.Message);
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The topic {Topic} is in use and no longer known to the cluster: {Problem}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The topic {Topic} is in use and no longer known to the cluster: {Problem}")]
     private static partial void Missing(ILogger logger, string topic, ErrorCode problem);
 }

@@ -6,7 +6,8 @@ namespace Milena.Client;
 
 /// <param name="LeaderEpoch">-1 where the broker does not say.</param>
 /// <param name="Replicas">The brokers that hold it.</param>
-internal readonly record struct PartitionView(int Index, int Leader, int LeaderEpoch, IReadOnlyList<int>? Replicas = null);
+internal readonly record struct PartitionView(
+    int Index, int Leader, int LeaderEpoch, IReadOnlyList<int>? Replicas = null);
 
 internal sealed record TopicView(string Name, Guid Id, PartitionView[] Partitions)
 {
@@ -26,7 +27,8 @@ internal sealed record TopicView(string Name, Guid Id, PartitionView[] Partition
     }
 
     /// <summary>Null if the topic has no such partition.</summary>
-    public PartitionView? Find(int partition) => partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
+    public PartitionView? Find(int partition) =>
+        partition >= 0 && partition < Partitions.Length ? Partitions[partition] : null;
 }
 
 internal sealed record BrokerView(int Id, string Host, int Port, string? Rack = null);
@@ -54,7 +56,8 @@ internal sealed record ClusterView(
     }
 
     /// <summary>
-    /// This view, but keeping partitions that have a higher leader epoch in the earlier view, because the responding broker may be behind.
+    /// This view, but keeping partitions that have a higher leader epoch in the earlier view, because the responding
+    /// broker may be behind.
     /// </summary>
     public ClusterView KeepNewerLeaders(ClusterView earlier)
     {
@@ -85,5 +88,7 @@ internal sealed record ClusterView(
         topic.Name!,
         topic.TopicId,
         [.. topic.Partitions.OrderBy(partition => partition.PartitionIndex)
-            .Select(partition => new PartitionView(partition.PartitionIndex, partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes))]);
+            .Select(
+                partition => new PartitionView(
+                    partition.PartitionIndex, partition.LeaderId, partition.LeaderEpoch, partition.ReplicaNodes))]);
 }

@@ -5,10 +5,11 @@ namespace Milena.Client;
 
 /// <summary>Logs once that a broker has accepted no connection for a second, and once that it is back.</summary>
 /// <remarks>
-/// Calls retry for a minute or more, and consumers forever, so only the log shows the cause meanwhile. The bootstrap addresses count as one broker,
-/// and only until the cluster is known: afterwards they are other names of its brokers.
+/// Calls retry for a minute or more, and consumers forever, so only the log shows the cause meanwhile. The bootstrap
+/// addresses count as one broker, and only until the cluster is known: afterwards they are other names of its brokers.
 /// </remarks>
-internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<BrokerView> bootstrap, TimeProvider time, ILogger logger)
+internal sealed partial class Outages(
+    Func<ClusterView> view, IReadOnlyList<BrokerView> bootstrap, TimeProvider time, ILogger logger)
 {
     private const int BootstrapBrokerId = -1;
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(1);
@@ -33,7 +34,9 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
         }
     }
 
-    /// <summary>Follows an attempt to connect. Never throws: the caller that waits for the connection gets its error.</summary>
+    /// <summary>
+    /// Follows an attempt to connect. Never throws: the caller that waits for the connection gets its error.
+    /// </summary>
     public async Task WatchAsync(BrokerView broker, Task connecting, CancellationToken closing)
     {
         var startedAt = time.GetTimestamp();
@@ -91,7 +94,8 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
     {
         lock (_lock)
         {
-            if (_outagesByBroker.Remove(Math.Max(broker.Id, BootstrapBrokerId), out var outage) && outage.Message is not null)
+            if (_outagesByBroker.Remove(Math.Max(broker.Id, BootstrapBrokerId), out var outage)
+                && outage.Message is not null)
             {
                 var address = FormatAddress(broker);
                 var seconds = time.GetElapsedTime(outage.Since).TotalSeconds;

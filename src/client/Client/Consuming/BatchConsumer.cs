@@ -3,14 +3,18 @@ using Milena.Platform;
 
 namespace Milena.Client;
 
-/// <summary>Reads the record batches of one partition at a time in the buffers of the fetch, without a group. Not thread-safe.</summary>
+/// <summary>
+/// Reads the record batches of one partition at a time in the buffers of the fetch, without a group. Not thread-safe.
+/// </summary>
 internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options) : IAsyncDisposable
 {
     private readonly ConsumerCore _core = new(cluster, group: null, options);
     private TopicPartition _partition;
     private FetchedRecords? _currentFetch;
 
-    /// <summary>The offset after the last batch that was returned, or to which the position was reset; -1 while that is unknown.</summary>
+    /// <summary>
+    /// The offset after the last batch that was returned, or to which the position was reset; -1 while that is unknown.
+    /// </summary>
     public long Position => _core.Fetcher.Find(_partition)?.ReturnedOffset ?? -1;
 
     /// <summary>Reads a partition from an offset on, and no other.</summary>
@@ -24,11 +28,14 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
 
     /// <summary>Waits for a batch, or for anything else that may have moved <see cref="Position"/>.</summary>
     /// <returns>
-    /// The records are decompressed, and valid until the next call of any method. They are empty without a batch, and for a marker or an aborted
-    /// batch. The first batch may begin before the offset that was sought.
+    /// The records are decompressed, and valid until the next call of any method. They are empty without a batch, and
+    /// for a marker or an aborted batch. The first batch may begin before the offset that was sought.
     /// </returns>
-    /// <exception cref="UnreadableRecordException">The batch is damaged. Only <see cref="Seek"/> continues from there.</exception>
-    public async ValueTask<(RecordBatchHeader Header, ReadOnlyMemory<byte> Records)> NextAsync(CancellationToken cancellation)
+    /// <exception cref="UnreadableRecordException">
+    /// The batch is damaged. Only <see cref="Seek"/> continues from there.
+    /// </exception>
+    public async ValueTask<(RecordBatchHeader Header, ReadOnlyMemory<byte> Records)> NextAsync(
+        CancellationToken cancellation)
     {
         for (var hasWaited = false; ; hasWaited = true)
         {

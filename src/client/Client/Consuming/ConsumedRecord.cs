@@ -35,14 +35,19 @@ public sealed record ConsumedRecord<TKey, TValue>(
         }
     } = Value;
 
-    /// <summary>False for a record without a key, also where the type has no null. Unless it is set, whether the key is not null.</summary>
+    /// <summary>
+    /// False for a record without a key, also where the type has no null. Unless it is set, whether the key is not
+    /// null.
+    /// </summary>
     public bool HasKey
     {
         get => _hasKey ?? Key is not null;
         init => _hasKey = GetOverride(value, implied: Key is not null);
     }
 
-    /// <summary>False for a tombstone, also where the type has no null. Unless it is set, whether the value is not null.</summary>
+    /// <summary>
+    /// False for a tombstone, also where the type has no null. Unless it is set, whether the value is not null.
+    /// </summary>
     public bool HasValue
     {
         get => _hasValue ?? Value is not null;

@@ -4,10 +4,13 @@ using Milena.Platform;
 
 namespace Milena.Client;
 
-/// <summary>Reads topics, alone or as a member of a group. Only one caller may read records at a time; all other methods are thread-safe.</summary>
+/// <summary>
+/// Reads topics, alone or as a member of a group. Only one caller may read records at a time; all other methods are
+/// thread-safe.
+/// </summary>
 /// <remarks>
-/// Records count as processed when the next ones are asked for, or <see cref="CommitAsync(CancellationToken)"/> is called: after a crash the group
-/// reads again what was not committed, and skips nothing.
+/// Records count as processed when the next ones are asked for, or <see cref="CommitAsync(CancellationToken)"/> is
+/// called: after a crash the group reads again what was not committed, and skips nothing.
 /// </remarks>
 public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKey, TValue>>, IAsyncDisposable
 {
@@ -17,17 +20,25 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     private readonly ConsumerCore _core;
     private readonly RecordFunc<ConsumedRecord<TKey, TValue>> _decodeRecord;
 
-    /// <summary>The partitions of the records that were returned to the application and do not count as processed yet.</summary>
+    /// <summary>
+    /// The partitions of the records that were returned to the application and do not count as processed yet.
+    /// </summary>
     private readonly List<PartitionPosition> _unprocessedPositions = [];
     private FetchedRecords? _currentFetch;
 
-    /// <summary>The task that the next record waits for: a serde must fetch something, such as a schema, before it can read the record.</summary>
+    /// <summary>
+    /// The task that the next record waits for: a serde must fetch something, such as a schema, before it can read the
+    /// record.
+    /// </summary>
     private Task? _serdePreparation;
 
-    /// <summary>The error that the next call must throw, unless the partition was repositioned or revoked by then.</summary>
+    /// <summary>
+    /// The error that the next call must throw, unless the partition was repositioned or revoked by then.
+    /// </summary>
     private (UnreadableRecordException Error, PartitionPosition? Position)? _deferredError;
 
-    internal Consumer(ClusterLink cluster, string? group, ConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
+    internal Consumer(
+        ClusterLink cluster, string? group, ConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
         _cluster = cluster;
         _options = options;
@@ -37,38 +48,46 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>The partitions that this consumer reads now.</summary>
-    public IReadOnlyCollection<TopicPartition> Assignment => [.. _core.Fetcher.Positions.Select(position => position.Partition)];
+    public IReadOnlyCollection<TopicPartition> Assignment =>
+        [.. _core.Fetcher.Positions.Select(position => position.Partition)];
 
     /// <summary>The assigned partitions that are paused.</summary>
     public IReadOnlyCollection<TopicPartition> Paused =>
         [.. _core.Fetcher.Positions.Where(position => position.IsPaused).Select(position => position.Partition)];
 
-    /// <summary>What a transactional producer needs to commit offsets for this consumer; null without a group.</summary>
+    /// <summary>
+    /// What a transactional producer needs to commit offsets for this consumer; null without a group.
+    /// </summary>
     public ConsumerGroupMetadata? GroupMetadata => _core.Membership.Metadata;
 
     /// <inheritdoc cref="ConsumerCore.FindStallReason"/>
     internal string? StallReason => _core.FindStallReason();
 
     /// <summary>
-    /// Completes when the assignment or the membership has changed, a rebalance has run its callbacks, or a response has reported positions and lag.
+    /// Completes when the assignment or the membership has changed, a rebalance has run its callbacks, or a response
+    /// has reported positions and lag.
     /// </summary>
     internal Task NextChange() => _core.Fetcher.Changed.Next();
 
-    /// <summary>Replaces the subscription with these topics, from the next read on. A topic that does not exist yet is read once it exists.</summary>
+    /// <summary>
+    /// Replaces the subscription with these topics, from the next read on. A topic that does not exist yet is read once
+    /// it exists.
+    /// </summary>
     /// <exception cref="InvalidOperationException">Partitions were assigned by hand.</exception>
     public void Subscribe(IReadOnlyCollection<string> topics, RebalanceCallbacks? callbacks = null) =>
         _core.Subscribe(new SubscriptionState(_cluster, topics, pattern: null, callbacks ?? RebalanceCallbacks.None));
 
     /// <summary>
-    /// Reads all topics whose names match, including topics created later: they are looked for every <see cref="ClientOptions.MetadataMaxAge"/>.
+    /// Reads all topics whose names match, including topics created later: they are looked for every
+    /// <see cref="ClientOptions.MetadataMaxAge"/>.
     /// </summary>
     /// <exception cref="InvalidOperationException">Partitions were assigned by hand.</exception>
     public void Subscribe(Regex pattern, RebalanceCallbacks? callbacks = null) =>
         _core.Subscribe(new SubscriptionState(_cluster, [], pattern, callbacks ?? RebalanceCallbacks.None));
 
     /// <summary>
-    /// Triggers a rebalance. Call it when the user data of this member's <see cref="Assignor"/> has changed. Groups of the newer
-    /// protocol do not need it.
+    /// Triggers a rebalance. Call it when the user data of this member's <see cref="Assignor"/> has changed. Groups of
+    /// the newer protocol do not need it.
     /// </summary>
     public void Rejoin() => _core.Rejoin();
 
@@ -76,7 +95,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     public Task UnsubscribeAsync() => _core.UnsubscribeAsync();
 
     /// <summary>
-    /// Reads exactly these partitions, regardless of other members of the group. They start at the group's committed offsets, if there is a group.
+    /// Reads exactly these partitions, regardless of other members of the group. They start at the group's committed
+    /// offsets, if there is a group.
     /// </summary>
     /// <exception cref="InvalidOperationException">This consumer has a subscription.</exception>
     public void Assign(params IEnumerable<TopicPartition> partitions)
@@ -94,7 +114,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         _core.ThrowIfSubscribed();
         _core.Fetcher.Drop([.. Assignment.Except(offsets.Keys)]);
         _cluster.TrackTopics(offsets.Keys.Select(partition => partition.Topic));
-        _core.Fetcher.SetPositions(offsets.Select(offset => PartitionPosition.At(offset.Key, new CommittedOffset(offset.Value))));
+        _core.Fetcher.SetPositions(
+            offsets.Select(offset => PartitionPosition.At(offset.Key, new CommittedOffset(offset.Value))));
     }
 
     /// <summary>Reads these partitions too.</summary>
@@ -137,17 +158,20 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>
-    /// All records that are ready, up to <see cref="ConsumerOptions.MaxBatchRecords"/>; waits for the first. They count as processed together.
+    /// All records that are ready, up to <see cref="ConsumerOptions.MaxBatchRecords"/>; waits for the first. They count
+    /// as processed together.
     /// </summary>
     /// <exception cref="UnreadableRecordException">
     /// The next record is damaged, or its key or value is not what the serde expects. Reading can continue.
     /// </exception>
     /// <exception cref="ClientException">A partition or the group has an error that stops reading.</exception>
-    public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(CancellationToken cancellation = default) =>
+    public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(
+        CancellationToken cancellation = default) =>
         ReadBatchStartingWith(await NextAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent));
 
     /// <summary>
-    /// As <see cref="NextBatchAsync"/>, but returns no records when a broker has responded without any. The positions may have moved all the same:
+    /// As <see cref="NextBatchAsync"/>, but returns no records when a broker has responded without any. The positions
+    /// may have moved all the same:
     /// transaction markers, aborted records and compaction leave offsets without a record.
     /// </summary>
     internal async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> PollAsync(CancellationToken cancellation)
@@ -158,7 +182,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         return first is null ? [] : ReadBatchStartingWith(first);
     }
 
-    /// <summary>Continues the last read with what remains of its partition's fetch, without serdes and without an object for each record.</summary>
+    /// <summary>
+    /// Continues the last read with what remains of its partition's fetch, without serdes and without an object for
+    /// each record.
+    /// </summary>
     /// <exception cref="UnreadableRecordException">A batch is damaged.</exception>
     internal void VisitRemaining(Func<TopicPartition, RecordVisitor> visitorOf)
     {
@@ -182,7 +209,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
     }
 
-    /// <summary>Reads nothing, but commits and takes part in rebalances. Returns when there is news, or after <see cref="Wake"/>.</summary>
+    /// <summary>
+    /// Reads nothing, but commits and takes part in rebalances. Returns when there is news, or after
+    /// <see cref="Wake"/>.
+    /// </summary>
     internal async Task IdleAsync(CancellationToken cancellation)
     {
         MarkProcessed();
@@ -207,9 +237,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         var spareBytes = maxBytes - (_currentFetch?.LastRecordBytes ?? 0);
         try
         {
-            // Partition errors are left for the next call. Throwing one now would lose the records in this batch, which count as
-            // processed at the next call.
-            while (spareBytes > 0 && batch.TryEnsureCapacity(_options.MaxBatchRecords) && TryReadNextRecord(out var record, isFirst: false))
+            // Partition errors are left for the next call. Throwing one now would lose the records in this batch, which
+            // count as processed at the next call.
+            while (spareBytes > 0
+                && batch.TryEnsureCapacity(_options.MaxBatchRecords)
+                && TryReadNextRecord(out var record, isFirst: false))
             {
                 batch.Add(record);
                 spareBytes -= _currentFetch?.LastRecordBytes ?? 0;
@@ -217,7 +249,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
         catch (UnreadableRecordException e)
         {
-            // Return the records read so far, and throw in the next call. Until then, no commit may pass the unreadable record.
+            // Return the records read so far, and throw in the next call. Until then, no commit may pass the unreadable
+            // record.
             _deferredError = (e, _currentFetch?.Position ?? _core.Fetcher.Find(e.Partition));
             _currentFetch?.Position.ReturnedOffset = e.Offset;
         }
@@ -230,9 +263,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>
-    /// Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an <see cref="OperationCanceledException"/>.
+    /// Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an
+    /// <see cref="OperationCanceledException"/>.
     /// </summary>
-    public async IAsyncEnumerator<ConsumedRecord<TKey, TValue>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
+    public async IAsyncEnumerator<ConsumedRecord<TKey, TValue>> GetAsyncEnumerator(
+        CancellationToken cancellationToken = default)
     {
         while (true)
         {
@@ -241,9 +276,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>Commits the positions after all records that were read, so that the group continues there.</summary>
-    /// <exception cref="CommitFailedException">The group has given the partitions to other members meanwhile.</exception>
+    /// <exception cref="CommitFailedException">
+    /// The group has given the partitions to other members meanwhile.
+    /// </exception>
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
-    public Task CommitAsync(CancellationToken cancellation = default) => _core.Commits.CommitAsync(ReadOffsets(), cancellation);
+    public Task CommitAsync(CancellationToken cancellation = default) =>
+        _core.Commits.CommitAsync(ReadOffsets(), cancellation);
 
     /// <summary>The positions after all records that were read, if they are not committed yet.</summary>
     internal Dictionary<TopicPartition, CommittedOffset> ReadOffsets()
@@ -266,15 +304,19 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         if (_core.IsClosing)
         {
             // The processing of the last record may have failed, so it must be read again.
-            return _core.Commits.GetCommittableOffset(position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
+            return _core.Commits.GetCommittableOffset(
+                position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
         }
 
         return _core.Commits.GetCommittableOffset(position.Partition, position.ReturnedOffset, position.ReturnedEpoch);
     }
 
     /// <summary>Adds the positions after all records that were read to a transaction.</summary>
-    /// <param name="begun">When the transaction began, from <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/>.</param>
-    internal async Task AddToTransactionAsync(TransactionalId id, Transaction transaction, long begun, CancellationToken cancellation)
+    /// <param name="begun">
+    /// When the transaction began, from <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/>.
+    /// </param>
+    internal async Task AddToTransactionAsync(
+        TransactionalId id, Transaction transaction, long begun, CancellationToken cancellation)
     {
         if (_core.Commits.FindRevokedSince(begun) is { } lost)
         {
@@ -295,7 +337,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     internal Task AddToTransactionAsync(
-        TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+        TransactionalId id,
+        Transaction transaction,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation)
     {
         if (offsets.Count == 0)
         {
@@ -306,17 +351,23 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>Commits the position after one record.</summary>
-    /// <exception cref="CommitFailedException">The group has given the partition to another member meanwhile.</exception>
+    /// <exception cref="CommitFailedException">
+    /// The group has given the partition to another member meanwhile.
+    /// </exception>
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
     public Task CommitAsync(ConsumedRecord<TKey, TValue> record, CancellationToken cancellation = default) =>
         CommitAsync(
-            new Dictionary<TopicPartition, CommittedOffset> { [record.TopicPartition] = new(record.Offset + 1, LeaderEpoch: record.LeaderEpoch) },
+            new Dictionary<TopicPartition, CommittedOffset>
+            {
+                [record.TopicPartition] = new(record.Offset + 1, LeaderEpoch: record.LeaderEpoch),
+            },
             cancellation);
 
     /// <summary>Commits offsets of the application's own choice: for each partition the next one to read.</summary>
     /// <exception cref="CommitFailedException">The group has given a partition to another member meanwhile.</exception>
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
-    public Task CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) =>
+    public Task CommitAsync(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default) =>
         _core.Commits.CommitAsync(offsets, cancellation);
 
     /// <summary>How far the group has read.</summary>
@@ -328,30 +379,43 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 
     /// <summary>Continues at an offset of a partition that this consumer reads.</summary>
     /// <param name="leaderEpoch">
-    /// The leader epoch of the preceding record, if the application has kept it. It is used to detect log truncation; -1 if unknown.
+    /// The leader epoch of the preceding record, if the application has kept it. It is used to detect log truncation;
+    /// -1 if unknown.
     /// </param>
     public void Seek(TopicPartition partition, long offset, int leaderEpoch = -1)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
-        SeekPartitions([partition], _ => PartitionPosition.At(partition, new CommittedOffset(offset, LeaderEpoch: leaderEpoch)));
+        SeekPartitions(
+            [partition], _ => PartitionPosition.At(partition, new CommittedOffset(offset, LeaderEpoch: leaderEpoch)));
     }
 
     /// <summary>Seeks to the first available record. Applies to all partitions if none are given.</summary>
-    /// <remarks>Before a subscription has its first assignment, "all partitions" means the partitions of that assignment.</remarks>
+    /// <remarks>
+    /// Before a subscription has its first assignment, "all partitions" means the partitions of that assignment.
+    /// </remarks>
     public void SeekToBeginning(params IEnumerable<TopicPartition> partitions) =>
         SeekPartitions(partitions, partition => PartitionPosition.At(partition, OffsetQuery.Start));
 
-    /// <summary>Seeks to the end, so that only new records are read. Applies to all partitions if none are given.</summary>
+    /// <summary>
+    /// Seeks to the end, so that only new records are read. Applies to all partitions if none are given.
+    /// </summary>
     /// <inheritdoc cref="SeekToBeginning" path="/remarks"/>
     public void SeekToEnd(params IEnumerable<TopicPartition> partitions) =>
         SeekPartitions(partitions, partition => PartitionPosition.At(partition, OffsetQuery.End));
 
-    /// <summary>Seeks to the first record at or after a time, or to the end if there is none. Applies to all partitions if none are given.</summary>
+    /// <summary>
+    /// Seeks to the first record at or after a time, or to the end if there is none. Applies to all partitions if none
+    /// are given.
+    /// </summary>
     /// <inheritdoc cref="SeekToBeginning" path="/remarks"/>
     public void SeekToTime(DateTimeOffset time, params IEnumerable<TopicPartition> partitions) =>
-        SeekPartitions(partitions, partition => PartitionPosition.At(partition, Math.Max(0, time.ToUnixTimeMilliseconds())));
+        SeekPartitions(
+            partitions, partition => PartitionPosition.At(partition, Math.Max(0, time.ToUnixTimeMilliseconds())));
 
-    /// <summary>Returns no records of these partitions until <see cref="Resume"/>. They stay assigned, and their fetched records are kept.</summary>
+    /// <summary>
+    /// Returns no records of these partitions until <see cref="Resume"/>. They stay assigned, and their fetched records
+    /// are kept.
+    /// </summary>
     public void Pause(params IEnumerable<TopicPartition> partitions) => SetPaused(partitions, isPaused: true);
 
     /// <summary>Returns records of paused partitions again.</summary>
@@ -359,7 +423,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     public void Resume(params IEnumerable<TopicPartition> partitions) => SetPaused(partitions, isPaused: false);
 
     /// <summary>
-    /// The offset of the next record to read from a partition. Null while it is being looked up; it is known at the latest with the first record.
+    /// The offset of the next record to read from a partition. Null while it is being looked up; it is known at the
+    /// latest with the first record.
     /// </summary>
     public long? Position(TopicPartition partition)
     {
@@ -368,7 +433,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     }
 
     /// <summary>
-    /// How many offsets lie between the next record and the end of the partition, as of the last response; null before there is one.
+    /// How many offsets lie between the next record and the end of the partition, as of the last response; null before
+    /// there is one.
     /// </summary>
     public long? Lag(TopicPartition partition) => GetAssignedPosition(partition).Lag;
 
@@ -378,7 +444,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
         QueryOffsetsAsync(partitions, OffsetQuery.Start, _options.ReadCommitted, cancellation);
 
-    /// <summary>The end offset of each partition. For a read-committed consumer, this is the last stable offset.</summary>
+    /// <summary>
+    /// The end offset of each partition. For a read-committed consumer, this is the last stable offset.
+    /// </summary>
     /// <exception cref="ClientException">A partition is refused, or its leader does not respond in time.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndOffsetsAsync(
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
@@ -391,10 +459,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         IReadOnlyDictionary<TopicPartition, DateTimeOffset> times, CancellationToken cancellation = default)
     {
         var timestamps = times.ToDictionary(time => time.Key, time => Math.Max(0, time.Value.ToUnixTimeMilliseconds()));
-        var found = await OffsetQuery.QueryAllAsync(_cluster, timestamps, _options.ReadCommitted, cancellation).ConfigureAwait(false);
+        var found = await OffsetQuery.QueryAllAsync(_cluster, timestamps, _options.ReadCommitted, cancellation)
+            .ConfigureAwait(false);
         return found.Where(pair => pair.Value.Offset >= 0)
             .ToDictionary(pair => pair.Key,
-                pair => new TimedOffset(pair.Value.Offset, FetchedRecordReader<TKey, TValue>.ToDateTime(pair.Value.Timestamp)));
+                pair => new TimedOffset(
+                    pair.Value.Offset, FetchedRecordReader<TKey, TValue>.ToDateTime(pair.Value.Timestamp)));
     }
 
     /// <summary>Commits the processed records if auto-commit is on, and leaves the group.</summary>
@@ -408,8 +478,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         return _core.DisposeAsync();
     }
 
-    /// <param name="mayEndEmpty">Whether to return null once a wait has brought no record, or a position has moved without one.</param>
-    private async ValueTask<ConsumedRecord<TKey, TValue>> WaitForNextAsync(bool mayEndEmpty, CancellationToken cancellation)
+    /// <param name="mayEndEmpty">
+    /// Whether to return null once a wait has brought no record, or a position has moved without one.
+    /// </param>
+    private async ValueTask<ConsumedRecord<TKey, TValue>> WaitForNextAsync(
+        bool mayEndEmpty, CancellationToken cancellation)
     {
         for (var hasWaited = false; ; hasWaited = true)
         {
@@ -530,7 +603,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
         catch (UnreadableRecordException)
         {
-            // The exception gives the record's bytes to the application, which may produce output from them. So the record counts as returned.
+            // The exception gives the record's bytes to the application, which may produce output from them. So the
+            // record counts as returned.
             position.HasGiven = true;
             throw;
         }
@@ -565,9 +639,11 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         _decoder.Read(_currentFetch!.Position.Partition, header, record, offset, out _serdePreparation);
 
     private PartitionPosition GetAssignedPosition(TopicPartition partition) =>
-        _core.Fetcher.Find(partition) ?? throw new InvalidOperationException($"This consumer does not read {partition} now.");
+        _core.Fetcher.Find(partition)
+        ?? throw new InvalidOperationException($"This consumer does not read {partition} now.");
 
-    private void SeekPartitions(IEnumerable<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
+    private void SeekPartitions(
+        IEnumerable<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
     {
         IReadOnlyCollection<TopicPartition> targets = partitions.ToList();
         if (targets.Count == 0)
@@ -601,7 +677,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         IEnumerable<TopicPartition> partitions, long timestamp, bool readCommitted, CancellationToken cancellation)
     {
         var timestamps = partitions.Distinct().ToDictionary(partition => partition, _ => timestamp);
-        var found = await OffsetQuery.QueryAllAsync(_cluster, timestamps, readCommitted, cancellation).ConfigureAwait(false);
+        var found =
+            await OffsetQuery.QueryAllAsync(_cluster, timestamps, readCommitted, cancellation).ConfigureAwait(false);
         return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
     }
 }

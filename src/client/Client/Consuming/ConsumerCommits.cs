@@ -4,10 +4,18 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Commits a consumer's offsets: on request, automatically, or with a transaction. Decides which offsets it may commit.</summary>
+/// <summary>
+/// Commits a consumer's offsets: on request, automatically, or with a transaction. Decides which offsets it may commit.
+/// </summary>
 /// <param name="committer">Null for a consumer without a group.</param>
 internal sealed partial class ConsumerCommits(
-    ClusterLink cluster, ConsumerOptions options, Fetcher fetcher, Membership membership, OffsetCommitter? committer, Replay? replay, ILogger logger)
+    ClusterLink cluster,
+    ConsumerOptions options,
+    Fetcher fetcher,
+    Membership membership,
+    OffsetCommitter? committer,
+    Replay? replay,
+    ILogger logger)
 {
     private readonly SemaphoreSlim _commitLock = new(1);
     private Task _autoCommit = Task.CompletedTask;
@@ -28,12 +36,18 @@ internal sealed partial class ConsumerCommits(
     public async Task<Dictionary<TopicPartition, CommittedOffset>> FetchCommittedOffsetsAsync(
         IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
-        var group = committer ?? throw new InvalidOperationException("A consumer without a group has committed nothing.");
+        var group = committer
+            ?? throw new InvalidOperationException("A consumer without a group has committed nothing.");
         return (await group.FetchOffsetsAsync(partitions, cancellation).ConfigureAwait(false)).Offsets;
     }
 
-    /// <exception cref="CommitFailedException">This member was removed from the group, or has lost a partition.</exception>
-    public async Task CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation, bool mayRetry = true)
+    /// <exception cref="CommitFailedException">
+    /// This member was removed from the group, or has lost a partition.
+    /// </exception>
+    public async Task CommitAsync(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation,
+        bool mayRetry = true)
     {
         if (committer is null)
         {
@@ -56,14 +70,17 @@ internal sealed partial class ConsumerCommits(
             Dictionary<TopicPartition, CommittedOffset> committed;
             try
             {
-                committed = await committer.CommitAsync(offsets, topicIds, mayRetry, cancellation).ConfigureAwait(false);
+                committed = await committer.CommitAsync(offsets, topicIds, mayRetry, cancellation)
+                    .ConfigureAwait(false);
             }
             catch (CommitFailedException) when (mayRetry && HasOverlappedRebalance(wasJoining, generation))
             {
-                // The generation changed during the request. After the join, this member may commit the partitions that it still owns.
+                // The generation changed during the request. After the join, this member may commit the partitions that
+                // it still owns.
                 await membership.AwaitJoinAsync(cancellation).ConfigureAwait(false);
                 ThrowIfNotOwned(offsets.Keys);
-                committed = await committer.CommitAsync(offsets, topicIds, mayRetry, cancellation).ConfigureAwait(false);
+                committed = await committer.CommitAsync(offsets, topicIds, mayRetry, cancellation)
+                    .ConfigureAwait(false);
             }
 
             foreach (var (partition, offset) in committed)
@@ -82,7 +99,9 @@ internal sealed partial class ConsumerCommits(
 
     public void StartAutoCommitIfDue()
     {
-        if (IsAutomatic && _autoCommit.IsCompleted && cluster.Options.Time.GetElapsedTime(_autoCommittedAt) >= options.AutoCommitInterval)
+        if (IsAutomatic
+            && _autoCommit.IsCompleted
+            && cluster.Options.Time.GetElapsedTime(_autoCommittedAt) >= options.AutoCommitInterval)
         {
             _autoCommit = CommitProcessedAsync(fetcher.Positions, mayRetry: false);
         }
@@ -92,14 +111,20 @@ internal sealed partial class ConsumerCommits(
     public async Task CommitFinalAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         await _autoCommit.ConfigureAwait(false);
-        await CommitProcessedAsync([.. partitions.Select(fetcher.Find).OfType<PartitionPosition>()], mayRetry: true).ConfigureAwait(false);
+        await CommitProcessedAsync([.. partitions.Select(fetcher.Find).OfType<PartitionPosition>()], mayRetry: true)
+            .ConfigureAwait(false);
     }
 
-    /// <summary>Gives offsets of partitions that this consumer reads to a transaction, also while its group rebalances.</summary>
+    /// <summary>
+    /// Gives offsets of partitions that this consumer reads to a transaction, also while its group rebalances.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The consumer has no group.</exception>
     /// <exception cref="ClientException">The group refuses. The transaction can only be aborted.</exception>
     public async Task AddToTransactionAsync(
-        TransactionalId id, Transaction transaction, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+        TransactionalId id,
+        Transaction transaction,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation)
     {
         if (committer is null)
         {
@@ -115,21 +140,24 @@ internal sealed partial class ConsumerCommits(
                 var generation = membership.Metadata!.Generation;
                 try
                 {
-                    await id.SendOffsetsAsync(transaction, () => membership.Metadata!, offsets, cancellation).ConfigureAwait(false);
-                    // The request names topics without their ids. Checked after it, because the group drops the offsets of a topic deleted later.
+                    await id.SendOffsetsAsync(transaction, () => membership.Metadata!, offsets, cancellation)
+                        .ConfigureAwait(false);
+                    // The request names topics without their ids. Checked after it, because the group drops the offsets
+                    // of a topic deleted later.
                     var recreated = await committer.FindRecreatedAsync(topicIds, cancellation).ConfigureAwait(false);
                     if (recreated.Count > 0)
                     {
                         var beginnings = recreated.ToDictionary(partition => partition, _ => new CommittedOffset(0));
-                        await id.SendOffsetsAsync(transaction, () => membership.Metadata!, beginnings, cancellation).ConfigureAwait(false);
+                        await id.SendOffsetsAsync(transaction, () => membership.Metadata!, beginnings, cancellation)
+                            .ConfigureAwait(false);
                     }
 
                     return;
                 }
                 catch (ClientException e) when (e.Code == ErrorCode.IllegalGeneration)
                 {
-                    // The generation changed during the request. Wait for the join and retry: the partitions that this member keeps
-                    // have had no other owner.
+                    // The generation changed during the request. Wait for the join and retry: the partitions that this
+                    // member keeps have had no other owner.
                     await membership.AwaitJoinAsync(cancellation).ConfigureAwait(false);
                     if (membership.Metadata!.Generation == generation)
                     {
@@ -145,8 +173,12 @@ internal sealed partial class ConsumerCommits(
         }
     }
 
-    /// <summary>Call it before partitions are dropped, because an open transaction may still hold results of their records.</summary>
-    /// <param name="since">When the revocation callback started. A transaction that begins later has no records of these partitions.</param>
+    /// <summary>
+    /// Call it before partitions are dropped, because an open transaction may still hold results of their records.
+    /// </summary>
+    /// <param name="since">
+    /// When the revocation callback started. A transaction that begins later has no records of these partitions.
+    /// </param>
     public void OnRevoked(IEnumerable<TopicPartition> partitions, long since)
     {
         if (partitions.Select(fetcher.Find).FirstOrDefault(position => position is { HasGiven: true }) is { } position)
@@ -156,7 +188,8 @@ internal sealed partial class ConsumerCommits(
     }
 
     /// <summary>
-    /// A partition that was revoked since the given time while no transaction had the position of its returned records; null if there is none.
+    /// A partition that was revoked since the given time while no transaction had the position of its returned records;
+    /// null if there is none.
     /// </summary>
     /// <param name="timestamp">A value of <see cref="Stopwatch.GetTimestamp"/>.</param>
     public TopicPartition? FindRevokedSince(long timestamp)
@@ -173,8 +206,8 @@ internal sealed partial class ConsumerCommits(
     public void Close() => _isClosed = true;
 
     /// <summary>
-    /// Commits the records that the application has processed. A failure is only logged: the next reader of these partitions
-    /// starts at the last commit.
+    /// Commits the records that the application has processed. A failure is only logged: the next reader of these
+    /// partitions starts at the last commit.
     /// </summary>
     private async Task CommitProcessedAsync(IReadOnlyCollection<PartitionPosition> positions, bool mayRetry)
     {
@@ -182,7 +215,8 @@ internal sealed partial class ConsumerCommits(
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         foreach (var position in positions)
         {
-            // Never commit below an offset that the application committed manually. Seeking back still works: a seek creates a new position.
+            // Never commit below an offset that the application committed manually. Seeking back still works: a seek
+            // creates a new position.
             var processed = GetCommittableOffset(position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
             if (processed.Offset > position.CommittedOffset)
             {
@@ -196,20 +230,26 @@ internal sealed partial class ConsumerCommits(
         {
             await CommitAsync(offsets, timeout.Token, mayRetry).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException or ObjectDisposedException
+                || Errors.IsLostConnection(e))
         {
             NotCommitted(logger, membership.Group, e.Message);
         }
     }
 
     /// <summary>
-    /// The id of the topic that each partition was read from; empty where it is not known. A partition that is not being fetched does not notice
-    /// that its topic was created again, and its offset would skip records of the new topic.
+    /// The id of the topic that each partition was read from; empty where it is not known. A partition that is not
+    /// being fetched does not notice that its topic was created again, and its offset would skip records of the new
+    /// topic.
     /// </summary>
     private Dictionary<TopicPartition, Guid> GetFetchedTopicIds(IEnumerable<TopicPartition> partitions) =>
         partitions.ToDictionary(partition => partition, partition => fetcher.Find(partition)?.TopicId ?? Guid.Empty);
 
-    /// <summary>A member may commit only its own partitions. Otherwise it could overwrite a newer commit of the partition's owner.</summary>
+    /// <summary>
+    /// A member may commit only its own partitions. Otherwise it could overwrite a newer commit of the partition's
+    /// owner.
+    /// </summary>
     private void ThrowIfNotOwned(IEnumerable<TopicPartition> partitions)
     {
         if (membership.Member is null)
@@ -221,7 +261,8 @@ internal sealed partial class ConsumerCommits(
         if (lost.Topic is not null)
         {
             throw new CommitFailedException(
-                ErrorCode.IllegalGeneration, $"{lost} is not committed: the group '{membership.Group}' has taken it from this consumer.");
+                ErrorCode.IllegalGeneration,
+                $"{lost} is not committed: the group '{membership.Group}' has taken it from this consumer.");
         }
     }
 

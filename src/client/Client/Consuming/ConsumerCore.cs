@@ -3,11 +3,13 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Runs a consumer's housekeeping in steps: the work of <see cref="Rebalancer"/>, and automatic commits.</summary>
+/// <summary>
+/// Runs a consumer's housekeeping in steps: the work of <see cref="Rebalancer"/>, and automatic commits.
+/// </summary>
 /// <remarks>
-/// The reader calls <see cref="StepAsync"/> between two records if <see cref="NeedsStep"/> is set, which background tasks and a timer do. Partitions
-/// are assigned and revoked only in a step, so the application never gets a record of a revoked partition. A step continues if its caller cancels the
-/// wait, and the next caller waits for the same step.
+/// The reader calls <see cref="StepAsync"/> between two records if <see cref="NeedsStep"/> is set, which background
+/// tasks and a timer do. Partitions are assigned and revoked only in a step, so the application never gets a record of
+/// a revoked partition. A step continues if its caller cancels the wait, and the next caller waits for the same step.
 /// </remarks>
 internal sealed partial class ConsumerCore : IAsyncDisposable
 {
@@ -75,17 +77,21 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
 
     public bool NeedsStep => _needsStep;
 
-    /// <summary>Whether the consumer is being disposed. Callbacks may still commit, but no more records are returned.</summary>
+    /// <summary>
+    /// Whether the consumer is being disposed. Callbacks may still commit, but no more records are returned.
+    /// </summary>
     public bool IsClosing => _isDisposed;
 
     /// <summary>
-    /// Says what keeps the consumer from reading without an error: a missing topic, or a rebalance or failing fetch that has lasted for longer than
-    /// <see cref="ConsumerOptions.MaxPollInterval"/>. Null if nothing does.
+    /// Says what keeps the consumer from reading without an error: a missing topic, or a rebalance or failing fetch
+    /// that has lasted for longer than <see cref="ConsumerOptions.MaxPollInterval"/>. Null if nothing does.
     /// </summary>
     public string? FindStallReason()
     {
-        bool IsMissing(string topic) => _cluster.View.Problems.GetValueOrDefault(topic) == ErrorCode.UnknownTopicOrPartition;
-        bool IsOverdue(long since) => since != Rebalancer.Never && _cluster.Options.Time.GetElapsedTime(since) > _options.MaxPollInterval;
+        bool IsMissing(string topic) =>
+            _cluster.View.Problems.GetValueOrDefault(topic) == ErrorCode.UnknownTopicOrPartition;
+        bool IsOverdue(long since) =>
+            since != Rebalancer.Never && _cluster.Options.Time.GetElapsedTime(since) > _options.MaxPollInterval;
 
         if (Rebalancer.Subscription?.Topics.FirstOrDefault(IsMissing) is { } missing)
         {
@@ -97,7 +103,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
             return "It waits for a rebalance of its group to end.";
         }
 
-        var failing = Fetcher.Positions.FirstOrDefault(position => !position.IsPaused && IsOverdue(position.FailingSince));
+        var failing = Fetcher.Positions.FirstOrDefault(
+            position => !position.IsPaused && IsOverdue(position.FailingSince));
         return failing is null ? null : $"{failing.Partition} cannot be fetched.";
     }
 
@@ -113,7 +120,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         ThrowIfDisposed();
         if (Rebalancer.Subscription is not null)
         {
-            throw new InvalidOperationException("This consumer has a subscription, which assigns its partitions. Unsubscribe first.");
+            throw new InvalidOperationException(
+                "This consumer has a subscription, which assigns its partitions. Unsubscribe first.");
         }
     }
 
@@ -123,7 +131,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         ThrowIfDisposed();
         if (Rebalancer.Subscription is null && Fetcher.Positions.Count > 0)
         {
-            throw new InvalidOperationException("This consumer reads partitions that were assigned by hand. Unsubscribe first.");
+            throw new InvalidOperationException(
+                "This consumer reads partitions that were assigned by hand. Unsubscribe first.");
         }
 
         Rebalancer.Subscription = subscription;
@@ -206,8 +215,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     /// <summary>
-    /// Ends the subscription or manual assignment, and leaves the group. Inside a rebalance callback it does not wait, because leaving
-    /// waits for the callback.
+    /// Ends the subscription or manual assignment, and leaves the group. Inside a rebalance callback it does not wait,
+    /// because leaving waits for the callback.
     /// </summary>
     public Task UnsubscribeAsync()
     {
@@ -319,7 +328,8 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     private static bool IsFailureToLeave(Exception error) =>
-        error is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(error);
+        error is ClientException or OperationCanceledException or ObjectDisposedException
+        || Errors.IsLostConnection(error);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "Group {Group}: this consumer could not take its leave: {Reason}")]
     private static partial void Unfinished(ILogger logger, string? group, string reason);

@@ -3,15 +3,21 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Offsets were not committed, because this consumer was removed from the group or lost its partitions. Other members may read the same records.
+/// Offsets were not committed, because this consumer was removed from the group or lost its partitions. Other members
+/// may read the same records.
 /// </summary>
 /// <remarks>Continue reading: the consumer joins again, and the group resumes at the last commit.</remarks>
 public sealed class CommitFailedException(ErrorCode code, string message) : ClientException(code, message);
 
-/// <summary>A partition has no valid offset to read from, and <see cref="ConsumerOptions.OffsetReset"/> is <see cref="OffsetReset.None"/>.</summary>
+/// <summary>
+/// A partition has no valid offset to read from, and <see cref="ConsumerOptions.OffsetReset"/> is
+/// <see cref="OffsetReset.None"/>.
+/// </summary>
 /// <remarks>Seek to an offset, and continue reading.</remarks>
 /// <param name="offset">The offset that was to be read next; null if nothing was committed.</param>
-/// <param name="endOffset">Where the log was truncated, after a leader without the last records took over; null if it was not truncated.</param>
+/// <param name="endOffset">
+/// Where the log was truncated, after a leader without the last records took over; null if it was not truncated.
+/// </param>
 public sealed class OffsetLostException(TopicPartition partition, long? offset, long? endOffset, string message)
     : ClientException(ErrorCode.OffsetOutOfRange, message)
 {
@@ -28,7 +34,8 @@ public sealed class OffsetLostException(TopicPartition partition, long? offset, 
 /// <summary>A record that cannot be given to the application.</summary>
 /// <remarks>
 /// When its key or value is not what the serde expects, the next call continues after it. When its batch is damaged
-/// (<see cref="ErrorCode.CorruptMessage"/>), the next call fetches it again: seek to <see cref="NextOffset"/> to skip it.
+/// (<see cref="ErrorCode.CorruptMessage"/>), the next call fetches it again: seek to <see cref="NextOffset"/> to skip
+/// it.
 /// </remarks>
 public sealed class UnreadableRecordException(
     ErrorCode code, TopicPartition partition, long offset, long nextOffset, string message, Exception? inner = null)
@@ -58,7 +65,8 @@ public sealed class UnreadableRecordException(
     private string Reason { get; } = message;
 
     /// <summary>Creates the exception for a key or value that its serde has refused.</summary>
-    internal static UnreadableRecordException FromSerdeError(ConsumedRecord<byte[], byte[]> record, bool isKey, Type expected, Exception error)
+    internal static UnreadableRecordException FromSerdeError(
+        ConsumedRecord<byte[], byte[]> record, bool isKey, Type expected, Exception error)
     {
         var part = isKey ? "key" : "value";
         var reason = $"the {part} is no {expected.Name}: {error.Message}";
@@ -71,7 +79,9 @@ public sealed class UnreadableRecordException(
         };
     }
 
-    /// <summary>A copy whose message also says how to skip the record, which depends on the API that has read it.</summary>
+    /// <summary>
+    /// A copy whose message also says how to skip the record, which depends on the API that has read it.
+    /// </summary>
     internal UnreadableRecordException WithAdvice(string advice) =>
         new(Code, Partition, Offset, NextOffset, $"{Reason.TrimEnd('.')}. {advice}", InnerException)
         {

@@ -3,26 +3,31 @@ namespace Milena.Client;
 /// <summary>The rebalance protocol, which decides where the partition assignment is computed.</summary>
 public enum GroupProtocol
 {
-    /// <summary>One member computes the assignment, and all members rejoin for each rebalance. Every cluster supports it.</summary>
+    /// <summary>
+    /// One member computes the assignment, and all members rejoin for each rebalance. Every cluster supports it.
+    /// </summary>
     Classic,
 
     /// <summary>
-    /// The coordinator computes the assignment, and members do not wait for each other (KIP-848). Apache Kafka supports it since 4.0.
+    /// The coordinator computes the assignment, and members do not wait for each other (KIP-848). Apache Kafka supports
+    /// it since 4.0.
     /// </summary>
     /// <remarks>
-    /// The cluster's settings then replace <see cref="ConsumerOptions.Assignors"/>, the session timeout and the heartbeat interval.
+    /// The cluster's settings then replace <see cref="ConsumerOptions.Assignors"/>, the session timeout and the
+    /// heartbeat interval.
     /// </remarks>
     Consumer,
 }
 
 /// <summary>
-/// How records are read. Names in parentheses are those of the Java client's settings, whose defaults these are unless the text says otherwise.
+/// How records are read. Names in parentheses are those of the Java client's settings, whose defaults these are unless
+/// the text says otherwise.
 /// </summary>
 public sealed record ConsumerOptions
 {
     /// <summary>
-    /// Where reading starts if the group has no committed offset, or that offset is not in the log (<c>auto.offset.reset</c>; Java's
-    /// default is <c>latest</c>).
+    /// Where reading starts if the group has no committed offset, or that offset is not in the log
+    /// (<c>auto.offset.reset</c>; Java's default is <c>latest</c>).
     /// </summary>
     public OffsetReset OffsetReset { get; init; } = OffsetReset.Earliest;
 
@@ -45,16 +50,22 @@ public sealed record ConsumerOptions
     /// <remarks>Members keep reading during a rebalance when all that are offered are cooperative.</remarks>
     public IReadOnlyList<Assignor> Assignors { get; init; } = [Assignor.Range, Assignor.CooperativeSticky];
 
-    /// <summary>A member that sends no heartbeat for this long is removed from its group (<c>session.timeout.ms</c>).</summary>
+    /// <summary>
+    /// A member that sends no heartbeat for this long is removed from its group (<c>session.timeout.ms</c>).
+    /// </summary>
     public TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(45);
 
     /// <summary>The time between two heartbeats (<c>heartbeat.interval.ms</c>).</summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long a member may work between two calls for records, and take to join again (<c>max.poll.interval.ms</c>).</summary>
+    /// <summary>
+    /// How long a member may work between two calls for records, and take to join again (<c>max.poll.interval.ms</c>).
+    /// </summary>
     public TimeSpan MaxPollInterval { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Whether the member keeps its place however long it works on a record. Rebalances then wait for it.</summary>
+    /// <summary>
+    /// Whether the member keeps its place however long it works on a record. Rebalances then wait for it.
+    /// </summary>
     internal bool StaysWhileWorking { get; init; }
 
     /// <summary>Null for a reader that processes each record before it asks for the next.</summary>
@@ -66,26 +77,37 @@ public sealed record ConsumerOptions
     /// <summary>The time of a <see cref="Replay"/>; null for none.</summary>
     internal DateTimeOffset? ReplayFrom { get; init; }
 
-    /// <summary>Topics that the reader fills for itself. They are not replayed, and their offset reset is the earliest record.</summary>
+    /// <summary>
+    /// Topics that the reader fills for itself. They are not replayed, and their offset reset is the earliest record.
+    /// </summary>
     internal IReadOnlyCollection<string> OwnTopics { get; init; } = [];
 
     /// <summary>
-    /// Called on any thread when the position was no longer in the log, and the offset reset has moved it forward. Gets the old and the new offset.
+    /// Called on any thread when the position was no longer in the log, and the offset reset has moved it forward. Gets
+    /// the old and the new offset.
     /// </summary>
     internal Action<Model.TopicPartition, long, long>? OnSkipped { get; init; }
 
-    /// <summary>How long the member may work between two calls for records. The protocol can express at most 24 days.</summary>
+    /// <summary>
+    /// How long the member may work between two calls for records. The protocol can express at most 24 days.
+    /// </summary>
     internal TimeSpan MaxWork => StaysWhileWorking ? TimeSpan.FromDays(24) : MaxPollInterval;
 
     /// <summary>
-    /// Makes this a static member, which keeps its partitions if it is away for less than the session timeout (<c>group.instance.id</c>).
+    /// Makes this a static member, which keeps its partitions if it is away for less than the session timeout
+    /// (<c>group.instance.id</c>).
     /// </summary>
     public string? InstanceId { get; init; }
 
-    /// <summary>This client's rack. The consumer reads from a replica in that rack, if there is one (<c>client.rack</c>).</summary>
+    /// <summary>
+    /// This client's rack. The consumer reads from a replica in that rack, if there is one (<c>client.rack</c>).
+    /// </summary>
     public string? Rack { get; init; }
 
-    /// <summary>The most records that <see cref="Consumer{TKey, TValue}.NextBatchAsync"/> gives at once (<c>max.poll.records</c>).</summary>
+    /// <summary>
+    /// The most records that <see cref="Consumer{TKey, TValue}.NextBatchAsync"/> gives at once
+    /// (<c>max.poll.records</c>).
+    /// </summary>
     public int MaxBatchRecords { get; init; } = 500;
 
     /// <summary>The bytes that a broker waits for before it serves a fetch (<c>fetch.min.bytes</c>).</summary>
@@ -94,13 +116,17 @@ public sealed record ConsumerOptions
     /// <summary>How long a broker may wait for <see cref="MinBytes"/> (<c>fetch.max.wait.ms</c>).</summary>
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The most that one response holds, except for a first batch that is larger (<c>fetch.max.bytes</c>).</summary>
+    /// <summary>
+    /// The most that one response holds, except for a first batch that is larger (<c>fetch.max.bytes</c>).
+    /// </summary>
     public int MaxBytes { get; init; } = 50 << 20;
 
     /// <summary>As <see cref="MaxBytes"/>, for each partition (<c>max.partition.fetch.bytes</c>).</summary>
     public int MaxPartitionBytes { get; init; } = 1 << 20;
 
-    /// <summary>Fetching pauses while this many fetched bytes wait for the application. The Java client has no such setting.</summary>
+    /// <summary>
+    /// Fetching pauses while this many fetched bytes wait for the application. The Java client has no such setting.
+    /// </summary>
     public long MaxWaitingBytes { get; init; } = 64 << 20;
 
     /// <summary>Whether records are checked for damage on the way (<c>check.crcs</c>).</summary>

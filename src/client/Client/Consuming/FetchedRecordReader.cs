@@ -11,7 +11,8 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
     private readonly IRecordSerde<TValue>? _valueRecordSerde = values as IRecordSerde<TValue>;
 
     /// <param name="preparing">
-    /// A task to await before this record can be read, because a serde must fetch something first. The result is valid only if this is null.
+    /// A task to await before this record can be read, because a serde must fetch something first. The result is valid
+    /// only if this is null.
     /// </param>
     /// <exception cref="UnreadableRecordException">The key or value is not what its serde expects.</exception>
     public ConsumedRecord<TKey, TValue> Read(
@@ -33,7 +34,8 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
             var key = record.HasKey ? Deserialize(record.Key, keys, _keyRecordSerde, keyPart) : default;
             isKey = false;
             var value = record.HasValue ? Deserialize(record.Value, values, _valueRecordSerde, valuePart) : default;
-            return new ConsumedRecord<TKey, TValue>(partition.Topic, partition.Partition, offset, timestamp, key, value, headers)
+            return new ConsumedRecord<TKey, TValue>(
+                partition.Topic, partition.Partition, offset, timestamp, key, value, headers)
             {
                 HasKey = record.HasKey,
                 HasValue = record.HasValue,
@@ -51,7 +53,8 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
         }
     }
 
-    public static DateTimeOffset ToDateTime(long timestamp) => DateTimeOffset.FromUnixTimeMilliseconds(ClampTimestamp(timestamp));
+    public static DateTimeOffset ToDateTime(long timestamp) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(ClampTimestamp(timestamp));
 
     public static long GetTimestampMs(in RecordBatchHeader header, in RecordView record)
     {
@@ -81,7 +84,8 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
         return Preparation.Combine(keyPreparation, valuePreparation);
     }
 
-    private static T Deserialize<T>(ReadOnlySpan<byte> bytes, ISerde<T> serde, IRecordSerde<T>? recordSerde, in RecordPart part)
+    private static T Deserialize<T>(
+        ReadOnlySpan<byte> bytes, ISerde<T> serde, IRecordSerde<T>? recordSerde, in RecordPart part)
     {
         if (recordSerde is not null)
         {
@@ -91,5 +95,6 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
         return serde.Read(bytes);
     }
 
-    private static long ClampTimestamp(long timestampMs) => Math.Clamp(timestampMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+    private static long ClampTimestamp(long timestampMs) =>
+        Math.Clamp(timestampMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
 }

@@ -3,11 +3,21 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Keeps a consumer's partitions in line with its subscription and its group, and runs the rebalance callbacks.</summary>
-/// <remarks><see cref="StepAsync"/> and <see cref="LeaveAsync"/> run only as steps of <see cref="ConsumerCore"/>, so never concurrently.</remarks>
+/// <summary>
+/// Keeps a consumer's partitions in line with its subscription and its group, and runs the rebalance callbacks.
+/// </summary>
+/// <remarks>
+/// <see cref="StepAsync"/> and <see cref="LeaveAsync"/> run only as steps of <see cref="ConsumerCore"/>, so never
+/// concurrently.
+/// </remarks>
 /// <param name="requestStep">Called when a join has ended.</param>
 internal sealed class Rebalancer(
-    ClusterLink cluster, ConsumerOptions options, Fetcher fetcher, Membership membership, ConsumerCommits commits, Action requestStep,
+    ClusterLink cluster,
+    ConsumerOptions options,
+    Fetcher fetcher,
+    Membership membership,
+    ConsumerCommits commits,
+    Action requestStep,
     CancellationToken closing)
 {
     /// <summary>A timestamp for something that has not begun.</summary>
@@ -25,7 +35,10 @@ internal sealed class Rebalancer(
     /// <summary>The subscription that the application wants; null for none.</summary>
     public SubscriptionState? Subscription { get; set; }
 
-    /// <summary>Whether the calling code runs inside a rebalance callback. A value that an async method sets is not visible in its caller.</summary>
+    /// <summary>
+    /// Whether the calling code runs inside a rebalance callback. A value that an async method sets is not visible in
+    /// its caller.
+    /// </summary>
     public bool IsInCallback
     {
         get => _isInCallback.Value;
@@ -35,7 +48,8 @@ internal sealed class Rebalancer(
     /// <summary>The timestamp at which the current rebalance began, or <see cref="Never"/>.</summary>
     public long RebalancingSince => Volatile.Read(ref _rebalancingSince);
 
-    private IReadOnlyCollection<TopicPartition> OwnedPartitions => [.. fetcher.Positions.Select(position => position.Partition)];
+    private IReadOnlyCollection<TopicPartition> OwnedPartitions =>
+        [.. fetcher.Positions.Select(position => position.Partition)];
 
     public PartitionPosition CreateInitialPosition(TopicPartition partition)
     {
@@ -47,7 +61,9 @@ internal sealed class Rebalancer(
         return CreateResetPosition(partition, options.OffsetReset);
     }
 
-    /// <summary>Sets where the subscription's first partitions start, overriding committed offsets and the offset reset.</summary>
+    /// <summary>
+    /// Sets where the subscription's first partitions start, overriding committed offsets and the offset reset.
+    /// </summary>
     /// <returns>False if the first partitions are already assigned, or there is no subscription.</returns>
     public bool TrySetInitialPosition(Func<TopicPartition, PartitionPosition> position)
     {
@@ -143,7 +159,9 @@ internal sealed class Rebalancer(
     {
         var owned = OwnedPartitions;
         var added = subscription.Partitions.Except(owned).ToList();
-        var unsubscribed = owned.Except(subscription.Partitions).Where(partition => !subscription.Topics.Contains(partition.Topic)).ToList();
+        var unsubscribed = owned.Except(subscription.Partitions)
+            .Where(partition => !subscription.Topics.Contains(partition.Topic))
+            .ToList();
         if (unsubscribed.Count > 0)
         {
             fetcher.Drop(unsubscribed);
@@ -151,7 +169,8 @@ internal sealed class Rebalancer(
 
         if (added.Count > 0)
         {
-            // Read partitions that were added to a known topic from their start: all their records are new, and none may be skipped.
+            // Read partitions that were added to a known topic from their start: all their records are new, and none
+            // may be skipped.
             var knownTopics = owned.Select(partition => partition.Topic).ToHashSet();
             AssignPartitions(added, partition =>
             {
@@ -206,12 +225,14 @@ internal sealed class Rebalancer(
         requestStep();
     }
 
-    private async Task ApplyAssignmentAsync(SubscriptionState subscription, IGroupMember member, IReadOnlyCollection<TopicPartition> assignment)
+    private async Task ApplyAssignmentAsync(
+        SubscriptionState subscription, IGroupMember member, IReadOnlyCollection<TopicPartition> assignment)
     {
         var owned = OwnedPartitions;
         var revoked = owned.Except(assignment).ToList();
         var added = assignment.Except(owned).ToList();
-        // Continue even if the callback fails: the coordinator waits for this member before it gives the revoked partitions to another member.
+        // Continue even if the callback fails: the coordinator waits for this member before it gives the revoked
+        // partitions to another member.
         var revoking = RevokePartitionsAsync(subscription, revoked);
         await revoking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         AssignPartitions(added, CreateInitialPosition);
@@ -228,7 +249,8 @@ internal sealed class Rebalancer(
         await revoking.ConfigureAwait(false);
     }
 
-    private void AssignPartitions(IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
+    private void AssignPartitions(
+        IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
     {
         lock (_firstAssignmentLock)
         {
@@ -238,7 +260,8 @@ internal sealed class Rebalancer(
         }
     }
 
-    private async Task RevokePartitionsAsync(SubscriptionState subscription, IReadOnlyCollection<TopicPartition> partitions)
+    private async Task RevokePartitionsAsync(
+        SubscriptionState subscription, IReadOnlyCollection<TopicPartition> partitions)
     {
         if (partitions.Count == 0)
         {
@@ -267,11 +290,13 @@ internal sealed class Rebalancer(
             await work.FinishAsync(owned, areLost: true).ConfigureAwait(false);
         }
 
-        await NotifyAndDropPartitionsAsync(subscription.Callbacks.Lost ?? subscription.Callbacks.Revoked, owned).ConfigureAwait(false);
+        await NotifyAndDropPartitionsAsync(subscription.Callbacks.Lost ?? subscription.Callbacks.Revoked, owned)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Runs the callback, and drops the partitions even if it fails.</summary>
-    private async Task NotifyAndDropPartitionsAsync(Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
+    private async Task NotifyAndDropPartitionsAsync(
+        Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
     {
         var since = Stopwatch.GetTimestamp();
         try
@@ -286,7 +311,8 @@ internal sealed class Rebalancer(
         }
     }
 
-    private async Task InvokeCallbackAsync(Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
+    private async Task InvokeCallbackAsync(
+        Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
     {
         if (callback is not null && partitions.Count > 0)
         {

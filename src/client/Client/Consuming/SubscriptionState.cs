@@ -4,9 +4,12 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// Callbacks for partitions that are assigned to this consumer or revoked from it. Each runs between two records, and reading waits for it.
+/// Callbacks for partitions that are assigned to this consumer or revoked from it. Each runs between two records, and
+/// reading waits for it.
 /// </summary>
-/// <remarks>A running callback continues if the read call is cancelled. An exception from a callback is thrown by the read call.</remarks>
+/// <remarks>
+/// A running callback continues if the read call is cancelled. An exception from a callback is thrown by the read call.
+/// </remarks>
 public sealed record RebalanceCallbacks
 {
     /// <summary>Called with newly assigned partitions, before their first record. Seek here.</summary>
@@ -16,19 +19,22 @@ public sealed record RebalanceCallbacks
     public Func<IReadOnlyCollection<TopicPartition>, Task>? Revoked { get; init; }
 
     /// <summary>
-    /// Called with partitions that are gone already, after this member was silent or slow for too long. Nothing can be committed. Without it,
-    /// <see cref="Revoked"/> is called.
+    /// Called with partitions that are gone already, after this member was silent or slow for too long. Nothing can be
+    /// committed. Without it, <see cref="Revoked"/> is called.
     /// </summary>
     public Func<IReadOnlyCollection<TopicPartition>, Task>? Lost { get; init; }
 
-    /// <summary>Called after each rebalance, after the other callbacks, even if this member's assignment has not changed.</summary>
+    /// <summary>
+    /// Called after each rebalance, after the other callbacks, even if this member's assignment has not changed.
+    /// </summary>
     public Func<Task>? Shared { get; init; }
 
     internal static RebalanceCallbacks None { get; } = new();
 }
 
 /// <summary>The topics that a consumer subscribes to, by name or by pattern, and their current partitions.</summary>
-internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection<string> names, Regex? pattern, RebalanceCallbacks callbacks)
+internal sealed class SubscriptionState(
+    ClusterLink cluster, IReadOnlyCollection<string> names, Regex? pattern, RebalanceCallbacks callbacks)
 {
     // Roughly like the Java client, which refreshes after each backoff while a topic is missing.
     private static readonly TimeSpan MissingTopicRefreshInterval = TimeSpan.FromSeconds(1);
@@ -48,7 +54,9 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
             .SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Index)));
 
     /// <summary>Fetches the topics' metadata for the first time.</summary>
-    /// <exception cref="ClientException">No broker responds within <see cref="ClientOptions.CallTimeout"/>, or a topic may not be read.</exception>
+    /// <exception cref="ClientException">
+    /// No broker responds within <see cref="ClientOptions.CallTimeout"/>, or a topic may not be read.
+    /// </exception>
     public async Task LoadMetadataAsync(CancellationToken cancellation)
     {
         var start = cluster.Options.Time.GetTimestamp();
@@ -59,7 +67,8 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
                 await RefreshTopicsAsync(cancellation).ConfigureAwait(false);
                 break;
             }
-            catch (ClientException e) when (e.IsRetriable && cluster.Options.Time.GetElapsedTime(start) < cluster.Options.CallTimeout)
+            catch (ClientException e)
+                when (e.IsRetriable && cluster.Options.Time.GetElapsedTime(start) < cluster.Options.CallTimeout)
             {
                 await cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);
             }
@@ -103,7 +112,9 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
         {
             await RefreshTopicsAsync(cluster.Closing).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException or ObjectDisposedException
+                || Errors.IsLostConnection(e))
         {
             // Keep the known metadata until a broker responds.
         }

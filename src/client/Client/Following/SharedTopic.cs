@@ -2,15 +2,22 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>A topic that all nodes of a service follow and write to. It is created if it is missing. Thread-safe.</summary>
+/// <summary>
+/// A topic that all nodes of a service follow and write to. It is created if it is missing. Thread-safe.
+/// </summary>
 /// <remarks>If another topic takes its name, all records of that one are applied on top of the earlier ones.</remarks>
 /// <param name="following">
-/// Must have <see cref="FollowOptions{TKey}.Failed"/> and <see cref="FollowOptions{TKey}.Truncated"/>: every error is logged and retried.
+/// Must have <see cref="FollowOptions{TKey}.Failed"/> and <see cref="FollowOptions{TKey}.Truncated"/>: every error is
+/// logged and retried.
 /// </param>
 /// <param name="partitions">For a new topic, as are <paramref name="replicas"/> and <paramref name="configs"/>.</param>
 /// <param name="configs">Null for a compacted topic. An existing topic must then be compacted too.</param>
 internal sealed class SharedTopic(
-    MilenaClient client, FollowOptions<string> following, int partitions, int? replicas = null, IReadOnlyDictionary<string, string>? configs = null)
+    MilenaClient client,
+    FollowOptions<string> following,
+    int partitions,
+    int? replicas = null,
+    IReadOnlyDictionary<string, string>? configs = null)
     : IAsyncDisposable
 {
     private readonly Producer _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
@@ -19,13 +26,19 @@ internal sealed class SharedTopic(
     private volatile TaskCompletionSource _followerChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _running;
 
-    /// <summary>Completes when the existing records are applied. Retries until the cluster responds. One call at a time.</summary>
-    /// <remarks>It does not wait for open transactions: a killed writer aborts its transaction on restart, which may wait for this call.</remarks>
+    /// <summary>
+    /// Completes when the existing records are applied. Retries until the cluster responds. One call at a time.
+    /// </summary>
+    /// <remarks>
+    /// It does not wait for open transactions: a killed writer aborts its transaction on restart, which may wait for
+    /// this call.
+    /// </remarks>
     public async Task OpenAsync(CancellationToken cancellation)
     {
         _running ??= following.Retrying.Start(FollowCurrentTopicAsync, _stopping.Token);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
-        await following.Retrying.RunAsync(() => CatchUpAsync(pastOpenTransactions: false, linked.Token), linked.Token).ConfigureAwait(false);
+        await following.Retrying.RunAsync(() => CatchUpAsync(pastOpenTransactions: false, linked.Token), linked.Token)
+            .ConfigureAwait(false);
         linked.Token.ThrowIfCancellationRequested();
     }
 
@@ -33,11 +46,16 @@ internal sealed class SharedTopic(
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public Task CatchUpAsync(CancellationToken cancellation) => CatchUpAsync(pastOpenTransactions: true, cancellation);
 
-    /// <summary>Writes a record. Records of one partition keep the order of the calls. A value of null deletes the key.</summary>
+    /// <summary>
+    /// Writes a record. Records of one partition keep the order of the calls. A value of null deletes the key.
+    /// </summary>
     /// <returns>What to give to <see cref="WaitAsync"/>. The offset is -1 if the broker did not report it.</returns>
     /// <exception cref="ClientException">The cluster does not take the record.</exception>
     public async Task<RecordPosition> SendAsync(
-        string key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation)
+        string key,
+        byte[]? value,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
+        CancellationToken cancellation)
     {
         var follower = _follower;
         var positionsBeforeSend = follower?.Positions;
@@ -45,7 +63,9 @@ internal sealed class SharedTopic(
         var position = await _producer.SendAsync(
             following.Topic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers, partition,
             cancellation: cancellation).ConfigureAwait(false);
-        var appliedOffset = positionsBeforeSend?.GetValueOrDefault(new TopicPartition(following.Topic, position.Partition)) ?? 0;
+        var appliedOffset = positionsBeforeSend?.GetValueOrDefault(
+            new TopicPartition(following.Topic, position.Partition))
+            ?? 0;
         var isOffsetReused = position.Offset >= 0 && position.Offset < appliedOffset;
         if (isOffsetReused && await IsTopicUnchangedAsync(follower!, cancellation).ConfigureAwait(false))
         {
@@ -54,7 +74,8 @@ internal sealed class SharedTopic(
         }
         else if (position.Offset < appliedOffset)
         {
-            // The offset is unknown, or belongs to a new topic that the follower has not noticed yet. A wait for it would end too early.
+            // The offset is unknown, or belongs to a new topic that the follower has not noticed yet. A wait for it
+            // would end too early.
             await CatchUpAsync(cancellation).ConfigureAwait(false);
         }
 
@@ -109,7 +130,8 @@ internal sealed class SharedTopic(
         }
     }
 
-    private static async Task<bool> IsTopicUnchangedAsync(TopicFollower<string> follower, CancellationToken cancellation)
+    private static async Task<bool> IsTopicUnchangedAsync(
+        TopicFollower<string> follower, CancellationToken cancellation)
     {
         try
         {
@@ -130,7 +152,8 @@ internal sealed class SharedTopic(
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
-            // A broker that has just started may not know the topic. If it is really gone, the request for its end offsets fails.
+            // A broker that has just started may not know the topic. If it is really gone, the request for its end
+            // offsets fails.
         }
     }
 
@@ -149,7 +172,10 @@ internal sealed class SharedTopic(
         }
     }
 
-    /// <summary>Follows one topic. When that is replaced, the reason is thrown, so that it is logged and this method starts again.</summary>
+    /// <summary>
+    /// Follows one topic. When that is replaced, the reason is thrown, so that it is logged and this method starts
+    /// again.
+    /// </summary>
     private async Task FollowCurrentTopicAsync()
     {
         var admin = client.Admin;
@@ -158,7 +184,13 @@ internal sealed class SharedTopic(
         var topic = await StateTopics.FindAsync(admin, name, _stopping.Token).ConfigureAwait(false);
         if (topic is null)
         {
-            await StateTopics.CreateAsync(admin, name, partitions, replicas, configs ?? StateTopics.Compacted, _stopping.Token).ConfigureAwait(false);
+            await StateTopics.CreateAsync(
+                admin,
+                name,
+                partitions,
+                replicas,
+                configs ?? StateTopics.Compacted,
+                _stopping.Token).ConfigureAwait(false);
             topic = await StateTopics.FindAsync(admin, name, _stopping.Token).ConfigureAwait(false);
         }
 
@@ -169,7 +201,8 @@ internal sealed class SharedTopic(
 
         if (configs is null)
         {
-            await StateTopics.RequireCompactedAsync(admin, name, isReplacement: formerTopicId is not null, _stopping.Token).ConfigureAwait(false);
+            await StateTopics.RequireCompactedAsync(
+                admin, name, isReplacement: formerTopicId is not null, _stopping.Token).ConfigureAwait(false);
         }
 
         var follower = new TopicFollower<string>(client, following, topic.Id, topic.Partitions.Count, formerTopicId);

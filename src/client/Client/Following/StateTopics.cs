@@ -9,10 +9,14 @@ internal static class StateTopics
     private const string Policy = "cleanup.policy";
     private const string Compact = "compact";
 
-    public static IReadOnlyDictionary<string, string> Compacted { get; } = new Dictionary<string, string> { [Policy] = Compact };
+    public static IReadOnlyDictionary<string, string> Compacted { get; } = new Dictionary<string, string>
+    {
+        [Policy] = Compact,
+    };
 
     /// <returns>Null if there is no such topic.</returns>
-    public static async Task<TopicDescription?> FindAsync(AdminClient admin, string topic, CancellationToken cancellation)
+    public static async Task<TopicDescription?> FindAsync(
+        AdminClient admin, string topic, CancellationToken cancellation)
     {
         try
         {
@@ -27,7 +31,12 @@ internal static class StateTopics
     /// <summary>Creates a topic, unless another node has done so meanwhile.</summary>
     /// <param name="replicas">Null for three, or as many as there are brokers.</param>
     public static async Task CreateAsync(
-        AdminClient admin, string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string>? configs, CancellationToken cancellation)
+        AdminClient admin,
+        string topic,
+        int partitions,
+        int? replicas,
+        IReadOnlyDictionary<string, string>? configs,
+        CancellationToken cancellation)
     {
         if (replicas is null)
         {
@@ -46,12 +55,15 @@ internal static class StateTopics
     }
 
     /// <param name="isReplacement">
-    /// Whether the topic replaces a deleted one. A client may then have auto-created it with the default policy, which is corrected.
+    /// Whether the topic replaces a deleted one. A client may then have auto-created it with the default policy, which
+    /// is corrected.
     /// </param>
     /// <exception cref="ClientException">Retention would delete the topic's records.</exception>
-    public static async Task RequireCompactedAsync(AdminClient admin, string topic, bool isReplacement, CancellationToken cancellation)
+    public static async Task RequireCompactedAsync(
+        AdminClient admin, string topic, bool isReplacement, CancellationToken cancellation)
     {
-        var configs = await RetryWhileTopicUnknownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation)
+        var configs = await RetryWhileTopicUnknownAsync(
+            () => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation)
             .ConfigureAwait(false);
         var policy = configs.GetValueOrDefault(Policy)?.Value;
         if (policy is null or Compact)
@@ -62,13 +74,16 @@ internal static class StateTopics
         if (!isReplacement)
         {
             throw new ClientException(
-                ErrorCode.InvalidConfig, $"The topic {topic} has the {Policy} '{policy}', which loses records with time. Set it to '{Compact}'.");
+                ErrorCode.InvalidConfig,
+                $"The topic {topic} has the {Policy} '{policy}', which loses records with time. Set it to '{Compact}'.");
         }
 
         await admin.AlterConfigAsync(ConfigResource.Topic(topic), Policy, Compact, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Asks about a topic that one broker has reported. Another broker may learn of a new topic a moment later.</summary>
+    /// <summary>
+    /// Asks about a topic that one broker has reported. Another broker may learn of a new topic a moment later.
+    /// </summary>
     /// <exception cref="ClientException">The topic is still unknown after some seconds.</exception>
     public static async Task<T> RetryWhileTopicUnknownAsync<T>(Func<Task<T>> ask, CancellationToken cancellation)
     {

@@ -3,10 +3,13 @@ using Milena.Platform;
 
 namespace Milena.Client;
 
-/// <summary>Applies the committed records of one topic from its beginning on, and lets callers wait for offsets. Thread-safe.</summary>
+/// <summary>
+/// Applies the committed records of one topic from its beginning on, and lets callers wait for offsets. Thread-safe.
+/// </summary>
 /// <remarks>
-/// It never applies records of two topics. When it finds another topic under the name, it ends with a <see cref="TopicReplacedException"/>.
-/// The error that has ended a follower is thrown to all callers that wait, and to later ones.
+/// It never applies records of two topics. When it finds another topic under the name, it ends with a
+/// <see cref="TopicReplacedException"/>. The error that has ended a follower is thrown to all callers that wait, and to
+/// later ones.
 /// </remarks>
 internal sealed class TopicFollower<TKey> : IAsyncDisposable
 {
@@ -25,14 +28,17 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     private volatile TaskCompletionSource _positionsChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile int _partitionCount;
 
-    /// <summary>The records that are read and not all applied, and the consumer's positions after them. They outlive an error.</summary>
+    /// <summary>
+    /// The records that are read and not all applied, and the consumer's positions after them. They outlive an error.
+    /// </summary>
     private (IReadOnlyList<ConsumedRecord<TKey, byte[]>> Records, Dictionary<TopicPartition, long> Positions)? _pendingBatch;
     private int _appliedRecordCount;
 
     /// <param name="topicId">Empty in clusters without topic ids, where a new topic is not noticed.</param>
     /// <param name="partitions">How many the topic has now. Partitions that are added later are read too.</param>
     /// <param name="formerId">The deleted topic of this name, which brokers that lag behind may still report.</param>
-    public TopicFollower(MilenaClient client, FollowOptions<TKey> following, Guid topicId, int partitions, Guid? formerId = null)
+    public TopicFollower(
+        MilenaClient client, FollowOptions<TKey> following, Guid topicId, int partitions, Guid? formerId = null)
     {
         _client = client;
         _options = following;
@@ -51,13 +57,17 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     /// <summary>For each partition, the offset below which all records are applied.</summary>
     public IReadOnlyDictionary<TopicPartition, long> Positions => _positions;
 
-    private IEnumerable<TopicPartition> Partitions => Enumerable.Range(0, _partitionCount).Select(index => new TopicPartition(_options.Topic, index));
+    private IEnumerable<TopicPartition> Partitions =>
+        Enumerable.Range(0, _partitionCount).Select(index => new TopicPartition(_options.Topic, index));
 
-    /// <summary>Asks the cluster whether the name still belongs to this topic, and how many partitions it has.</summary>
+    /// <summary>
+    /// Asks the cluster whether the name still belongs to this topic, and how many partitions it has.
+    /// </summary>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is missing or replaced.</exception>
     public async Task VerifyTopicIdAsync(CancellationToken cancellation)
     {
-        var topic = await _client.Admin.DescribeTopicAsync(_options.Topic, cancellation: cancellation).ConfigureAwait(false);
+        var topic =
+            await _client.Admin.DescribeTopicAsync(_options.Topic, cancellation: cancellation).ConfigureAwait(false);
         if (topic.Id == _formerId)
         {
             throw StateTopics.CreateNotPropagatedError(_options.Topic);
@@ -75,11 +85,15 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
 
     /// <summary>The end offsets that the partitions have now.</summary>
     /// <param name="pastOpenTransactions">
-    /// Whether they include records behind an open transaction. Those may be committed already, but a wait for them lasts until it ends.
+    /// Whether they include records behind an open transaction. Those may be committed already, but a wait for them
+    /// lasts until it ends.
     /// </param>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is replaced.</exception>
-    public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(bool pastOpenTransactions, CancellationToken cancellation) =>
-        RunUnlessEndedAsync(ending => _consumer.QueryOffsetsAsync(Partitions, OffsetQuery.End, !pastOpenTransactions, ending), cancellation);
+    public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(
+        bool pastOpenTransactions, CancellationToken cancellation) =>
+        RunUnlessEndedAsync(
+            ending => _consumer.QueryOffsetsAsync(Partitions, OffsetQuery.End, !pastOpenTransactions, ending),
+            cancellation);
 
     /// <summary>Completes when all records below these offsets are applied.</summary>
     /// <exception cref="TopicReplacedException">The topic is replaced.</exception>
@@ -166,9 +180,11 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
         {
             _pendingBatch ??= await ReadBatchAsync().ConfigureAwait(ServiceThreads.IsCurrent);
             var (records, positions) = _pendingBatch.Value;
-            if (records.Count > 0 || positions.Any(position => _positions.GetValueOrDefault(position.Key, -1) != position.Value))
+            if (records.Count > 0
+                || positions.Any(position => _positions.GetValueOrDefault(position.Key, -1) != position.Value))
             {
-                // A consumer follows the name. Ids are never reused, so if the id still matches after the fetch, the records are of this topic.
+                // A consumer follows the name. Ids are never reused, so if the id still matches after the fetch, the
+                // records are of this topic.
                 await VerifyTopicIdAsync(_ending.Token).ConfigureAwait(ServiceThreads.IsCurrent);
                 CheckTruncation(records, positions);
                 ApplyRecords(records);
@@ -184,22 +200,29 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     {
         if (_positions.Count < _partitionCount)
         {
-            var startOffsets = await _consumer.BeginningOffsetsAsync(Partitions.Except(_positions.Keys), _ending.Token).ConfigureAwait(false);
+            var startOffsets = await _consumer.BeginningOffsetsAsync(Partitions.Except(_positions.Keys), _ending.Token)
+                .ConfigureAwait(false);
             var positions = _positions.Concat(startOffsets).ToDictionary();
             _consumer.Assign(positions);
             return ([], positions);
         }
 
         var records = await _consumer.PollAsync(_ending.Token).ConfigureAwait(false);
-        return (records, _positions.ToDictionary(position => position.Key, position => _consumer.Position(position.Key) ?? position.Value));
+        return (records,
+            _positions.ToDictionary(
+                position => position.Key, position => _consumer.Position(position.Key) ?? position.Value));
     }
 
-    /// <summary>After a power cut or an unclean election, the consumer moves back to where the partition ends now.</summary>
-    private void CheckTruncation(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records, Dictionary<TopicPartition, long> positions)
+    /// <summary>
+    /// After a power cut or an unclean election, the consumer moves back to where the partition ends now.
+    /// </summary>
+    private void CheckTruncation(
+        IReadOnlyList<ConsumedRecord<TKey, byte[]>> records, Dictionary<TopicPartition, long> positions)
     {
         var before = _positions;
         var hasMovedBack = positions.Any(position => position.Value < before.GetValueOrDefault(position.Key))
-            || records.Skip(_appliedRecordCount).Any(record => record.Offset < before.GetValueOrDefault(record.TopicPartition));
+            || records.Skip(_appliedRecordCount)
+                .Any(record => record.Offset < before.GetValueOrDefault(record.TopicPartition));
         if (!hasMovedBack)
         {
             return;

@@ -10,7 +10,10 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     /// <summary>More would only make the requests smaller.</summary>
     private const int MaxInFlight = 4;
 
-    /// <summary>So many appends are sent without waiting for more, so that the broker works while the client prepares the next ones.</summary>
+    /// <summary>
+    /// So many appends are sent without waiting for more, so that the broker works while the client prepares the next
+    /// ones.
+    /// </summary>
     private const int ImmediateSendThreshold = 16;
 
     private const int MaxAppends = KeyIndexes.MaxAppendsPerRequest;
@@ -24,7 +27,10 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     private int _inFlight;
     private bool _isScheduled;
 
-    /// <summary>Throws what <see cref="ClusterLink.RequestAsync"/> throws. An append that is cancelled while it is queued is not sent.</summary>
+    /// <summary>
+    /// Throws what <see cref="ClusterLink.RequestAsync"/> throws. An append that is cancelled while it is queued is not
+    /// sent.
+    /// </summary>
     public Task<Result> SendAsync(AppendToKeysRequest.KeyAppend append, CancellationToken cancellation)
     {
         var queued = new Queued(append, cancellation);
@@ -54,7 +60,10 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
         SendQueuedAppends();
     }
 
-    /// <summary>Uses the thread pool's global queue, which runs after the writers that a response has woken. So their next appends share a request.</summary>
+    /// <summary>
+    /// Uses the thread pool's global queue, which runs after the writers that a response has woken. So their next
+    /// appends share a request.
+    /// </summary>
     private void ScheduleSending()
     {
         if (!_isScheduled && _inFlight < MaxInFlight && _queue.Count > 0)
@@ -80,7 +89,8 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
         }
         catch (Exception e)
         {
-            // The queued appends fail too. Otherwise each request of them would wait for its own timeout at a broker that is gone.
+            // The queued appends fail too. Otherwise each request of them would wait for its own timeout at a broker
+            // that is gone.
             lock (_lock)
             {
                 batch.AddRange(_queue);
@@ -145,7 +155,8 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
             Appends = batch.ConvertAll(queued => queued.Append),
         };
         using var response = await cluster
-            .RequestAsync<AppendToKeysResponse>(broker, ConnectionUse.KeyAppends, ApiKey.AppendToKeys, request, cluster.Closing)
+            .RequestAsync<AppendToKeysResponse>(
+                broker, ConnectionUse.KeyAppends, ApiKey.AppendToKeys, request, cluster.Closing)
             .ConfigureAwait(false);
         var results = response.Message.Results;
         if (results.Count != batch.Count)

@@ -5,7 +5,9 @@ using Milena.Wire;
 
 namespace Milena.Client;
 
-/// <summary>Sends the requests of <see cref="KeyClient"/> to the leader of a key's partition, and retries them.</summary>
+/// <summary>
+/// Sends the requests of <see cref="KeyClient"/> to the leader of a key's partition, and retries them.
+/// </summary>
 /// <param name="pinsTopics"><inheritdoc cref="KeyClient(ClusterLink, bool)" path="/param[@name='pinsTopics']"/></param>
 internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 {
@@ -14,39 +16,43 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 
     /// <param name="batch">Carries an append id, so that it may be sent again.</param>
     public Task<long> AppendAsync(
-        string topic, byte[] key, long expectedVersion, byte[] batch, bool isIdNew, CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
-        topic,
-        key,
-        async (topicId, partition, token) =>
-        {
-            var sender = _senders.GetOrAdd(partition.Leader, static (broker, link) => new KeyAppendSender(link, broker), cluster);
-            var append = new AppendToKeysRequest.KeyAppend
+        string topic, byte[] key, long expectedVersion, byte[] batch, bool isIdNew, CancellationToken cancellation) =>
+            SendToLeaderWithRetriesAsync(
+            topic,
+            key,
+            async (topicId, partition, token) =>
             {
-                TopicId = topicId,
-                PartitionIndex = partition.Index,
-                ExpectedVersion = expectedVersion,
-                IsIdNew = isIdNew,
-                Records = new Records(batch),
-            };
-            var result = await sender.SendAsync(append, token).ConfigureAwait(false);
-            if (result.ErrorCode == KeyIndexes.Conflict)
-            {
-                throw new VersionConflictException(topic, expectedVersion, result.Version);
-            }
+                var sender = _senders.GetOrAdd(
+                    partition.Leader, static (broker, link) => new KeyAppendSender(link, broker), cluster);
+                var append = new AppendToKeysRequest.KeyAppend
+                {
+                    TopicId = topicId,
+                    PartitionIndex = partition.Index,
+                    ExpectedVersion = expectedVersion,
+                    IsIdNew = isIdNew,
+                    Records = new Records(batch),
+                };
+                var result = await sender.SendAsync(append, token).ConfigureAwait(false);
+                if (result.ErrorCode == KeyIndexes.Conflict)
+                {
+                    throw new VersionConflictException(topic, expectedVersion, result.Version);
+                }
 
-            return (result.ErrorCode, result.ErrorMessage, result.Version);
-        },
-        cancellation);
+                return (result.ErrorCode, result.ErrorMessage, result.Version);
+            },
+            cancellation);
 
     /// <param name="request">Gets its topic id and partition here.</param>
-    public Task<Answer<ReadKeyResponse>> ReadAsync(string topic, ReadKeyRequest request, CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
+    public Task<Answer<ReadKeyResponse>> ReadAsync(
+        string topic, ReadKeyRequest request, CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
         topic,
         request.Key,
         async (topicId, partition, token) =>
         {
             request.TopicId = topicId;
             request.PartitionIndex = partition.Index;
-            var response = await cluster.RequestAsync<ReadKeyResponse>(partition.Leader, ConnectionUse.KeyReads, ApiKey.ReadKey, request, token)
+            var response = await cluster.RequestAsync<ReadKeyResponse>(
+                partition.Leader, ConnectionUse.KeyReads, ApiKey.ReadKey, request, token)
                 .ConfigureAwait(false);
             var error = response.Message.ErrorCode;
             var message = response.Message.ErrorMessage;
@@ -60,7 +66,9 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         cancellation);
 
     private async Task<T> SendToLeaderWithRetriesAsync<T>(
-        string topic, ReadOnlyMemory<byte> key, Func<Guid, PartitionView, CancellationToken, Task<(ErrorCode, string?, T)>> send,
+        string topic,
+        ReadOnlyMemory<byte> key,
+        Func<Guid, PartitionView, CancellationToken, Task<(ErrorCode, string?, T)>> send,
         CancellationToken cancellation)
     {
         var options = cluster.Options;
@@ -85,15 +93,20 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
                     }
                 }
 
-                problem = new ClientException(error, message ?? $"The request for a key of the topic '{topic}' failed: {error}.");
+                problem = new ClientException(
+                    error, message ?? $"The request for a key of the topic '{topic}' failed: {error}.");
             }
             catch (Exception e) when (Errors.IsLostConnection(e))
             {
-                problem = new ClientException(ErrorCode.NetworkException, $"The leader of {topic}-{partition.Index} did not respond: {e.Message}", e);
+                problem = new ClientException(
+                    ErrorCode.NetworkException,
+                    $"The leader of {topic}-{partition.Index} did not respond: {e.Message}",
+                    e);
             }
             catch (NotSupportedException e)
             {
-                problem = new ClientException(ErrorCode.UnsupportedVersion, "This broker has no key index. It needs Milena 0.4 or later.", e);
+                problem = new ClientException(
+                    ErrorCode.UnsupportedVersion, "This broker has no key index. It needs Milena 0.4 or later.", e);
             }
 
             if (!problem.IsRetriable)
@@ -105,7 +118,8 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 
                 // A non-retriable error tells the caller that nothing was appended, but an earlier attempt may have
                 // succeeded. So that attempt's code is reported.
-                throw new ClientException(ambiguousFailure.Code, $"{ambiguousFailure.Message} Then: {problem.Message}", problem);
+                throw new ClientException(
+                    ambiguousFailure.Code, $"{ambiguousFailure.Message} Then: {problem.Message}", problem);
             }
 
             if (options.Time.GetElapsedTime(start) >= options.CallTimeout)
@@ -113,7 +127,8 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
                 throw problem;
             }
 
-            if (problem.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicasAfterAppend)
+            if (problem.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut
+                or ErrorCode.NotEnoughReplicasAfterAppend)
             {
                 ambiguousFailure = problem;
             }
@@ -127,7 +142,8 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
     {
         if (_pinnedTopicIds is not null && _pinnedTopicIds.TryGetValue(topic, out var pinnedId) && pinnedId != topicId)
         {
-            return (ErrorCode.InvalidTopicException, $"The topic '{topic}' was deleted and created again. Restart the application.");
+            return (ErrorCode.InvalidTopicException,
+                $"The topic '{topic}' was deleted and created again. Restart the application.");
         }
 
         if (partition.Leader < 0)

@@ -6,10 +6,13 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Reads and appends the records of single keys, in topics with <c>milena.key.index=true</c>. Thread-safe.</summary>
+/// <summary>
+/// Reads and appends the records of single keys, in topics with <c>milena.key.index=true</c>. Thread-safe.
+/// </summary>
 /// <remarks>
-/// Calls retry until <see cref="ClientOptions.CallTimeout"/>, and never create a topic. Concurrent appends share requests, and take effect in any
-/// order. A serde that is null stands for the default format: see <see cref="ClientOptions.DefaultSerdes"/>.
+/// Calls retry until <see cref="ClientOptions.CallTimeout"/>, and never create a topic. Concurrent appends share
+/// requests, and take effect in any order. A serde that is null stands for the default format: see
+/// <see cref="ClientOptions.DefaultSerdes"/>.
 /// </remarks>
 public sealed class KeyClient
 {
@@ -20,7 +23,9 @@ public sealed class KeyClient
     private readonly ClusterLink _cluster;
     private readonly KeyCalls _calls;
 
-    /// <param name="pinsTopics">Whether calls fail once a topic that was used is created again, where an old version could match by chance.</param>
+    /// <param name="pinsTopics">
+    /// Whether calls fail once a topic that was used is created again, where an old version could match by chance.
+    /// </param>
     internal KeyClient(ClusterLink cluster, bool pinsTopics = false)
     {
         _cluster = cluster;
@@ -34,20 +39,30 @@ public sealed class KeyClient
         AppendRecordsAsync(topic, key, expectedVersion, [new KeyRecord<TValue>(value)], cancellation: cancellation);
 
     /// <summary>Appends records to a key, all or none, if the key has the expected version.</summary>
-    /// <param name="expectedVersion">What a read or append has returned, <see cref="KeyVersion.None"/>, or <see cref="KeyVersion.Any"/>.</param>
-    /// <param name="appendId">
-    /// If the key has an append with this id already, nothing is appended and that append's version is returned. Null for a random id, which
-    /// covers the retries of this call.
+    /// <param name="expectedVersion">
+    /// What a read or append has returned, <see cref="KeyVersion.None"/>, or <see cref="KeyVersion.Any"/>.
     /// </param>
-    /// <returns>The key's new version, once the records are committed. The records have consecutive versions that end there.</returns>
+    /// <param name="appendId">
+    /// If the key has an append with this id already, nothing is appended and that append's version is returned. Null
+    /// for a random id, which covers the retries of this call.
+    /// </param>
+    /// <returns>
+    /// The key's new version, once the records are committed. The records have consecutive versions that end there.
+    /// </returns>
     /// <exception cref="VersionConflictException">The key has another version.</exception>
     /// <exception cref="ClientException">
-    /// The append is refused or past a limit of <see cref="KeyIndexes"/>. If the error <see cref="ClientException.IsRetriable"/>, or the call is
-    /// cancelled, the records may still be appended.
+    /// The append is refused or past a limit of <see cref="KeyIndexes"/>. If the error
+    /// <see cref="ClientException.IsRetriable"/>, or the call is cancelled, the records may still be appended.
     /// </exception>
     public async Task<long> AppendRecordsAsync<TKey, TValue>(
-        string topic, TKey key, long expectedVersion, IReadOnlyList<KeyRecord<TValue>> records, ISerde<TValue>? values = null,
-        ISerde<TKey>? keys = null, string? appendId = null, CancellationToken cancellation = default)
+        string topic,
+        TKey key,
+        long expectedVersion,
+        IReadOnlyList<KeyRecord<TValue>> records,
+        ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null,
+        string? appendId = null,
+        CancellationToken cancellation = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(expectedVersion, KeyVersion.Any);
         ArgumentOutOfRangeException.ThrowIfZero(records.Count);
@@ -63,17 +78,24 @@ public sealed class KeyClient
         ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length, records.Count, id.Length));
         foreach (var record in records)
         {
-            if (Preparation.StartForWrite(record.Value, values, new RecordPart(topic, isKey: false, record.Headers), cancellation) is { } preparing)
+            if (Preparation.StartForWrite(
+                record.Value,
+                values,
+                new RecordPart(topic, isKey: false, record.Headers),
+                cancellation) is { } preparing)
             {
                 await preparing.ConfigureAwait(false);
             }
         }
 
         var batch = BuildBatch(topic, key, records, keys, values, id);
-        return await _calls.AppendAsync(topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation).ConfigureAwait(false);
+        return await _calls.AppendAsync(
+            topic, keyBytes, expectedVersion, batch, isIdNew: appendId is null, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Reads the committed records of a key in their order, up to the version that the key had when the reading began.</summary>
+    /// <summary>
+    /// Reads the committed records of a key in their order, up to the version that the key had when the reading began.
+    /// </summary>
     /// <param name="fromVersion">The lowest version to return.</param>
     /// <exception cref="UnreadableRecordException">A key or value is not what its serde expects.</exception>
     public async IAsyncEnumerable<ConsumedRecord<TKey, TValue>> ReadAsync<TKey, TValue>(
@@ -84,7 +106,8 @@ public sealed class KeyClient
         long? next = fromVersion;
         while (next is not null && next.Value <= endVersion)
         {
-            var page = await ReadPageAsync(topic, key, next.Value, DefaultPageRecords, values, keys, cancellation).ConfigureAwait(false);
+            var page = await ReadPageAsync(topic, key, next.Value, DefaultPageRecords, values, keys, cancellation)
+                .ConfigureAwait(false);
             endVersion = Math.Min(endVersion, page.Version);
             next = page.NextVersion;
             foreach (var record in page.Records)
@@ -104,37 +127,62 @@ public sealed class KeyClient
     /// <param name="maxRecords">0 reads only the version.</param>
     /// <exception cref="UnreadableRecordException">A key or value is not what its serde expects.</exception>
     public Task<KeyPage<TKey, TValue>> ReadPageAsync<TKey, TValue>(
-        string topic, TKey key, long fromVersion = 0, int maxRecords = DefaultPageRecords, ISerde<TValue>? values = null,
-        ISerde<TKey>? keys = null, CancellationToken cancellation = default)
+        string topic,
+        TKey key,
+        long fromVersion = 0,
+        int maxRecords = DefaultPageRecords,
+        ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null,
+        CancellationToken cancellation = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(fromVersion);
         ArgumentOutOfRangeException.ThrowIfNegative(maxRecords);
         return FetchPageAsync(topic, key, fromVersion, maxRecords, values, keys, cancellation);
     }
 
-    /// <summary>Reads a key's version and its last committed record, which may be a tombstone. The page is empty if the key has none.</summary>
+    /// <summary>
+    /// Reads a key's version and its last committed record, which may be a tombstone. The page is empty if the key has
+    /// none.
+    /// </summary>
     /// <exception cref="UnreadableRecordException">The key or value is not what its serde expects.</exception>
     public Task<KeyPage<TKey, TValue>> ReadLatestAsync<TKey, TValue>(
-        string topic, TKey key, ISerde<TValue>? values = null, ISerde<TKey>? keys = null, CancellationToken cancellation = default) =>
+        string topic,
+        TKey key,
+        ISerde<TValue>? values = null,
+        ISerde<TKey>? keys = null,
+        CancellationToken cancellation = default) =>
         FetchPageAsync(topic, key, Latest, maxRecords: 1, values, keys, cancellation);
 
     private ISerde<T> GetDefaultSerde<T>() => Serdes.For<T>(_cluster.Options.DefaultSerdes);
 
     private async Task<KeyPage<TKey, TValue>> FetchPageAsync<TKey, TValue>(
-        string topic, TKey key, long fromVersion, int maxRecords, ISerde<TValue>? values, ISerde<TKey>? keys, CancellationToken cancellation)
+        string topic,
+        TKey key,
+        long fromVersion,
+        int maxRecords,
+        ISerde<TValue>? values,
+        ISerde<TKey>? keys,
+        CancellationToken cancellation)
     {
         keys ??= GetDefaultSerde<TKey>();
         var reader = new FetchedRecordReader<TKey, TValue>(keys, values ?? GetDefaultSerde<TValue>());
         var keyBytes = await SerializeKeyAsync(topic, key, keys, cancellation).ConfigureAwait(false);
         ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length));
-        var request = new ReadKeyRequest { Key = keyBytes, FromVersion = fromVersion, MaxRecords = maxRecords, MaxBytes = PageBytes };
+        var request = new ReadKeyRequest
+        {
+            Key = keyBytes,
+            FromVersion = fromVersion,
+            MaxRecords = maxRecords,
+            MaxBytes = PageBytes,
+        };
         using var response = await _calls.ReadAsync(topic, request, cancellation).ConfigureAwait(false);
         var found = response.Message;
         var partition = new TopicPartition(topic, request.PartitionIndex);
         var records = new List<ConsumedRecord<TKey, TValue>>(found.Records.Count);
         while (records.Count < found.Records.Count)
         {
-            var record = DeserializeRecord(reader, partition, keyBytes, found.Records[records.Count], out var preparing);
+            var record = DeserializeRecord(
+                reader, partition, keyBytes, found.Records[records.Count], out var preparing);
             if (preparing is null)
             {
                 records.Add(record);
@@ -151,9 +199,14 @@ public sealed class KeyClient
     }
 
     private static ConsumedRecord<TKey, TValue> DeserializeRecord<TKey, TValue>(
-        FetchedRecordReader<TKey, TValue> reader, TopicPartition partition, byte[] key, ReadKeyResponse.KeyRecord found, out Task? preparing)
+        FetchedRecordReader<TKey, TValue> reader,
+        TopicPartition partition,
+        byte[] key,
+        ReadKeyResponse.KeyRecord found,
+        out Task? preparing)
     {
-        var header = default(RecordBatchHeader) with { BaseTimestamp = found.TimestampMs, LeaderEpoch = found.LeaderEpoch };
+        var header =
+            default(RecordBatchHeader) with { BaseTimestamp = found.TimestampMs, LeaderEpoch = found.LeaderEpoch };
         var record = new RecordView
         {
             HasKey = true,
@@ -166,7 +219,8 @@ public sealed class KeyClient
         return reader.Read(partition, header, record, found.Offset, out preparing);
     }
 
-    private static async ValueTask<byte[]> SerializeKeyAsync<TKey>(string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation)
+    private static async ValueTask<byte[]> SerializeKeyAsync<TKey>(
+        string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(key);
         if (Preparation.StartForWrite(key, keys, new RecordPart(topic, isKey: true), cancellation) is { } preparing)
@@ -180,7 +234,12 @@ public sealed class KeyClient
     }
 
     private byte[] BuildBatch<TKey, TValue>(
-        string topic, TKey key, IReadOnlyList<KeyRecord<TValue>> records, ISerde<TKey> keys, ISerde<TValue> values, byte[] id)
+        string topic,
+        TKey key,
+        IReadOnlyList<KeyRecord<TValue>> records,
+        ISerde<TKey> keys,
+        ISerde<TValue> values,
+        byte[] id)
     {
         var now = _cluster.Options.Time.GetUtcNow();
         using var builder = new RecordBatchBuilder();
@@ -198,7 +257,8 @@ public sealed class KeyClient
                 headers = [.. headers, new(KeyIndexes.AppendIdHeader, id)];
             }
 
-            var record = serialized.AsOutgoing(headers, partition: null, (timestamp ?? now).ToUnixTimeMilliseconds(), isPosted: false);
+            var record = serialized.AsOutgoing(
+                headers, partition: null, (timestamp ?? now).ToUnixTimeMilliseconds(), isPosted: false);
             builder.Add(record.TimestampMs, record.Key, isKeyNull: false, record.Value, !record.HasValue, headers);
             if (builder.UncompressedBytes > _cluster.Options.Producer.MaxRequestBytes)
             {

@@ -8,10 +8,15 @@ namespace Milena.Client;
 public sealed record KeyRecord<TValue>(
     TValue? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers = null, DateTimeOffset? Timestamp = null);
 
-/// <summary>Some records of one key. The <see cref="ConsumedRecord{TKey, TValue}.Offset"/> of a record is its version.</summary>
-/// <param name="Version">The key's version when it was read, to be expected by the next append: see <see cref="KeyVersion"/>.</param>
+/// <summary>
+/// Some records of one key. The <see cref="ConsumedRecord{TKey, TValue}.Offset"/> of a record is its version.
+/// </summary>
+/// <param name="Version">
+/// The key's version when it was read, to be expected by the next append: see <see cref="KeyVersion"/>.
+/// </param>
 /// <param name="NextVersion">Where the next page begins; null if no record was left out.</param>
-public sealed record KeyPage<TKey, TValue>(IReadOnlyList<ConsumedRecord<TKey, TValue>> Records, long Version, long? NextVersion);
+public sealed record KeyPage<TKey, TValue>(
+    IReadOnlyList<ConsumedRecord<TKey, TValue>> Records, long Version, long? NextVersion);
 
 /// <summary>The key did not have the expected version, so nothing was appended.</summary>
 public sealed class VersionConflictException(string topic, long expectedVersion, long actualVersion)

@@ -9,13 +9,21 @@ namespace Milena.Client;
 /// <param name="RecordErrors">The records that the broker names as the cause of its error.</param>
 /// <param name="HasResponse">False if the request failed without a response.</param>
 internal readonly record struct BatchResult(
-    ErrorCode Code, string? Message = null, long BaseOffset = -1, IReadOnlyList<ProduceResponse.BatchIndexAndErrorMessage>? RecordErrors = null,
+    ErrorCode Code,
+    string? Message = null,
+    long BaseOffset = -1,
+    IReadOnlyList<ProduceResponse.BatchIndexAndErrorMessage>? RecordErrors = null,
     bool HasResponse = true);
 
 /// <summary>Decides what becomes of a batch: it is acknowledged, split, retried or failed. Thread-safe.</summary>
 /// <param name="transactions">Null if the producer has none.</param>
 internal sealed partial class BatchCompleter(
-    ClusterLink cluster, ProducerOptions options, MemoryBudget memory, TransactionalId? transactions, LeaderRefresher leaders, ILogger logger)
+    ClusterLink cluster,
+    ProducerOptions options,
+    MemoryBudget memory,
+    TransactionalId? transactions,
+    LeaderRefresher leaders,
+    ILogger logger)
 {
     private readonly ConcurrentDictionary<string, bool> _failedTopics = new();
     private ClientException? _postFailure;
@@ -34,7 +42,9 @@ internal sealed partial class BatchCompleter(
     /// <summary>Whether a posted record for the topic has ever failed.</summary>
     public bool HasFailedToPost(string topic) => _failedTopics.ContainsKey(topic);
 
-    /// <summary>Call it when a record could not be added to a batch. Fails its transaction, which would be incomplete.</summary>
+    /// <summary>
+    /// Call it when a record could not be added to a batch. Fails its transaction, which would be incomplete.
+    /// </summary>
     public void FailTransaction(Exception reason) => transactions?.Fail(reason);
 
     public void Complete(PartitionQueue queue, ProducerBatch batch, in BatchResult result)
@@ -80,7 +90,10 @@ internal sealed partial class BatchCompleter(
         }
     }
 
-    /// <summary>Fails the batches that wait to be sent. Batches in flight fail when their response arrives, unless they were written.</summary>
+    /// <summary>
+    /// Fails the batches that wait to be sent. Batches in flight fail when their response arrives, unless they were
+    /// written.
+    /// </summary>
     public void FailWaiting(IEnumerable<PartitionQueue> queues, ClientException reason)
     {
         foreach (var queue in queues)
@@ -95,12 +108,17 @@ internal sealed partial class BatchCompleter(
     /// <summary>Call it when the sender's loop has ended.</summary>
     public void Close() => _isClosed = true;
 
-    /// <summary>Call it after a batch may have been queued. Once the sender's loop has ended, the batch would wait forever.</summary>
+    /// <summary>
+    /// Call it after a batch may have been queued. Once the sender's loop has ended, the batch would wait forever.
+    /// </summary>
     public void FailIfClosed(PartitionQueue queue)
     {
         if (_isClosed)
         {
-            FailWaiting([queue], new ClientException(ErrorCode.RequestTimedOut, "The client was closed before the record was acknowledged."));
+            FailWaiting(
+                [queue],
+                new ClientException(
+                    ErrorCode.RequestTimedOut, "The client was closed before the record was acknowledged."));
         }
     }
 
@@ -121,7 +139,8 @@ internal sealed partial class BatchCompleter(
         _isOutageLogged = false;
         queue.RemoveCompleted(batch, isWritten: true);
         memory.Return(batch.Memory);
-        ClientTelemetry.RecordSent(queue.Partition, batch.Records, cluster.Options.Time.GetElapsedTime(batch.CreatedAt));
+        ClientTelemetry.RecordSent(
+            queue.Partition, batch.Records, cluster.Options.Time.GetElapsedTime(batch.CreatedAt));
         batch.Complete(baseOffset);
         batch.Dispose();
     }
@@ -139,7 +158,8 @@ internal sealed partial class BatchCompleter(
             return code == ErrorCode.OutOfOrderSequenceNumber && queue.IsBehindOthers(batch);
         }
 
-        return code is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch;
+        return code is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId
+            or ErrorCode.InvalidProducerEpoch;
     }
 
     private void RetryBatch(PartitionQueue queue, ProducerBatch batch, bool isOutOfOrder)
@@ -148,14 +168,18 @@ internal sealed partial class BatchCompleter(
         queue.QueueRetry(batch, cluster.Backoff.GetDelay(batch.Attempts), isOutOfOrder);
     }
 
-    /// <summary>A broker rejects the whole batch if it rejects one record. Fails only the records that it names, and retries the others.</summary>
+    /// <summary>
+    /// A broker rejects the whole batch if it rejects one record. Fails only the records that it names, and retries the
+    /// others.
+    /// </summary>
     private void HandleRejectedBatch(PartitionQueue queue, ProducerBatch batch, BatchResult result)
     {
         ClientException CreateRejectionError(string? reason) =>
             new(result.Code, $"{queue.Partition} refuses the record: {reason ?? result.Message ?? result.Code.ToString()}");
 
         var errors = (result.RecordErrors ?? [])
-            .Where(error => error.BatchIndex >= 0 && error.BatchIndex < batch.Records).DistinctBy(error => error.BatchIndex)
+            .Where(error => error.BatchIndex >= 0 && error.BatchIndex < batch.Records)
+            .DistinctBy(error => error.BatchIndex)
             .ToDictionary(error => error.BatchIndex, error => CreateRejectionError(error.BatchIndexErrorMessage));
         if (errors.Count > 0 && errors.Count < batch.Records && !batch.IsIndivisible)
         {
@@ -198,6 +222,8 @@ internal sealed partial class BatchCompleter(
     [LoggerMessage(Level = LogLevel.Warning, Message = "Records wait: {Reason}")]
     private static partial void NotReady(ILogger logger, string reason);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "Records were lost when the producer was disposed. The first one failed: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "Records were lost when the producer was disposed. The first one failed: {Reason}")]
     private static partial void Lost(ILogger logger, string reason);
 }

@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Refreshes a producer's partition leaders while it sends, so that an unresponsive broker does not delay the other brokers.</summary>
+/// <summary>
+/// Refreshes a producer's partition leaders while it sends, so that an unresponsive broker does not delay the other
+/// brokers.
+/// </summary>
 /// <remarks>Any thread may call <see cref="RequestRefresh"/>. The rest is for the sender's loop.</remarks>
 internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, CancellationToken stopping)
 {
@@ -20,7 +23,9 @@ internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, 
 
     public void RequestRefresh() => _isRequested = true;
 
-    /// <summary>Returns a completed task. It carries the failure of a refresh that has ended since the last call.</summary>
+    /// <summary>
+    /// Returns a completed task. It carries the failure of a refresh that has ended since the last call.
+    /// </summary>
     public Task TakeResult()
     {
         if (_refreshTask is not { IsCompleted: true } ended)

@@ -88,7 +88,8 @@ internal sealed class MemoryBudget
     private static async Task WaitForSpaceAsync(TaskCompletionSource waiter, CancellationToken cancellation)
     {
         await using var registration = cancellation.UnsafeRegister(
-            static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), waiter).ConfigureAwait(false);
+            static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token),
+            waiter).ConfigureAwait(false);
         await waiter.Task.ConfigureAwait(false);
     }
 }

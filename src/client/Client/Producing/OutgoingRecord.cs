@@ -78,7 +78,13 @@ internal readonly ref struct OutgoingRecord
 
 /// <summary>A record that owns its bytes.</summary>
 internal sealed record OwnedRecord(
-    byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers, int? Partition, long TimestampMs, bool IsPosted)
+    byte[]? Key,
+    byte[]? Value,
+    IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers,
+    int? Partition,
+    long TimestampMs,
+    bool IsPosted)
 {
-    public OutgoingRecord AsOutgoing() => new(Key, Key is not null, Value, Value is not null, Headers, Partition, TimestampMs, IsPosted);
+    public OutgoingRecord AsOutgoing() =>
+        new(Key, Key is not null, Value, Value is not null, Headers, Partition, TimestampMs, IsPosted);
 }

@@ -4,9 +4,10 @@ namespace Milena.Client;
 
 /// <summary>The batches of one partition, in order: open, full, in flight, and waiting for a retry.</summary>
 /// <remarks>
-/// A broker accepts an idempotent producer's batches only in sequence order. So failed batches are retried one at a time, when no batch of the
-/// partition is in flight, and before any new batch. A batch whose response was lost may have been written, and the broker can detect that only by
-/// its sequence. So the batch keeps its sequence until the broker rejects that sequence.
+/// A broker accepts an idempotent producer's batches only in sequence order. So failed batches are retried one at a
+/// time, when no batch of the partition is in flight, and before any new batch. A batch whose response was lost may
+/// have been written, and the broker can detect that only by its sequence. So the batch keeps its sequence until the
+/// broker rejects that sequence.
 /// </remarks>
 internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions options, TimeProvider time)
 {
@@ -22,8 +23,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     private bool _needsSequences = options.Idempotent;
 
     /// <summary>
-    /// Whether the broker has accepted a batch of the current sequence. Until then it accepts any sequence number, even the second
-    /// batch without the first.
+    /// Whether the broker has accepted a batch of the current sequence. Until then it accepts any sequence number, even
+    /// the second batch without the first.
     /// </summary>
     private bool _isSequenceEstablished = !options.Idempotent;
     private long _pausedUntil = long.MinValue;
@@ -38,7 +39,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     public (long Id, short Epoch) Producer { get; private set; } = (RecordBatchHeader.None, RecordBatchHeader.None);
 
     /// <summary>
-    /// Whether sending is blocked until <see cref="BeginSequences"/> is called, and that call is allowed now. Used only by the sender.
+    /// Whether sending is blocked until <see cref="BeginSequences"/> is called, and that call is allowed now. Used only
+    /// by the sender.
     /// </summary>
     public bool NeedsSequences
     {
@@ -101,7 +103,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
             }
 
             isNewBatch = _openBatch is null;
-            _openBatch ??= new ProducerBatch(partition, options, time.GetTimestamp(), Math.Max(record.Bytes, _lastBatchBytes));
+            _openBatch ??= new ProducerBatch(
+                partition, options, time.GetTimestamp(), Math.Max(record.Bytes, _lastBatchBytes));
             return new Appended(_openBatch, _openBatch.Add(record));
         }
     }
@@ -130,7 +133,9 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>A new leader ends the pause before a retry, because the failure was another broker's. Used only by the sender.</summary>
+    /// <summary>
+    /// A new leader ends the pause before a retry, because the failure was another broker's. Used only by the sender.
+    /// </summary>
     public void SetLeader(int leader)
     {
         if (leader == _leader)
@@ -148,7 +153,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     /// <summary>Takes the next batch that may be sent now.</summary>
     /// <param name="hurry">Whether to ignore the linger time.</param>
     /// <param name="wait">
-    /// If no batch is due: the time until one is. <see cref="Timeout.InfiniteTimeSpan"/> if a response must arrive first, or the queue is empty.
+    /// If no batch is due: the time until one is. <see cref="Timeout.InfiniteTimeSpan"/> if a response must arrive
+    /// first, or the queue is empty.
     /// </param>
     /// <param name="maxLinger">Shortens the linger time; null for no limit.</param>
     public ProducerBatch? TakeDue(bool hurry, out TimeSpan wait, TimeSpan? maxLinger = null)
@@ -178,7 +184,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
                 return MarkInFlight(TakeFirst(_retries));
             }
 
-            // Count the in-flight limit from the oldest pending batch, because a broker detects duplicates only among the last few batches.
+            // Count the in-flight limit from the oldest pending batch, because a broker detects duplicates only among
+            // the last few batches.
             var maxInFlight = _isSequenceEstablished ? options.MaxInFlight : 1;
             if (_inFlight.Count > 0 && _sentBatchCount - _inFlight[0].Place >= maxInFlight)
             {
@@ -226,8 +233,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
 
     /// <summary>Queues a batch for a retry, in sequence order.</summary>
     /// <param name="isOutOfOrder">
-    /// The broker rejected the batch's sequence. If no earlier batch is pending, either one was given up or the broker has lost the producer's state,
-    /// so the sequences must restart.
+    /// The broker rejected the batch's sequence. If no earlier batch is pending, either one was given up or the broker
+    /// has lost the producer's state, so the sequences must restart.
     /// </param>
     public void QueueRetry(ProducerBatch batch, TimeSpan pause, bool isOutOfOrder = false)
     {
@@ -244,7 +251,9 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Splits a batch that is too large for the topic, and retries both halves. Also lowers the size of later batches.</summary>
+    /// <summary>
+    /// Splits a batch that is too large for the topic, and retries both halves. Also lowers the size of later batches.
+    /// </summary>
     public void SplitAndRetry(ProducerBatch batch)
     {
         lock (_lock)
@@ -281,7 +290,9 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Stops sending with the current sequences and producer epoch, because each transaction has its own.</summary>
+    /// <summary>
+    /// Stops sending with the current sequences and producer epoch, because each transaction has its own.
+    /// </summary>
     public void EndSequences()
     {
         lock (_lock)
@@ -290,7 +301,9 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         }
     }
 
-    /// <summary>Whether an earlier batch is still pending. The broker rejects this batch's sequence until it has that batch.</summary>
+    /// <summary>
+    /// Whether an earlier batch is still pending. The broker rejects this batch's sequence until it has that batch.
+    /// </summary>
     public bool IsBehindOthers(ProducerBatch batch)
     {
         lock (_lock)
@@ -300,11 +313,12 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     /// <summary>
-    /// Takes the batches that are not in flight, so that they can be failed. They stay in <see cref="GetIncompleteBatches"/> until
-    /// <see cref="RemoveCompleted"/> is called for them.
+    /// Takes the batches that are not in flight, so that they can be failed. They stay in
+    /// <see cref="GetIncompleteBatches"/> until <see cref="RemoveCompleted"/> is called for them.
     /// </summary>
     /// <param name="onlyExpired">
-    /// Takes only batches older than <see cref="ProducerOptions.DeliveryTimeout"/>. Batches in flight wait for their response first.
+    /// Takes only batches older than <see cref="ProducerOptions.DeliveryTimeout"/>. Batches in flight wait for their
+    /// response first.
     /// </param>
     public List<ProducerBatch> TakeWaiting(bool onlyExpired)
     {
@@ -360,7 +374,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     // Sequences have 31 bits, and wrap around. The shift moves the sign of the 31-bit difference into the sign bit.
-    private static bool HasEarlierSequence(ProducerBatch batch, ProducerBatch other) => (batch.BaseSequence - other.BaseSequence) << 1 < 0;
+    private static bool HasEarlierSequence(ProducerBatch batch, ProducerBatch other) =>
+        (batch.BaseSequence - other.BaseSequence) << 1 < 0;
 
     private bool IsExpired(ProducerBatch batch) => time.GetElapsedTime(batch.CreatedAt) > options.DeliveryTimeout;
 
@@ -386,8 +401,8 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
 
         if (batch.Place < 0)
         {
-            // A retried batch keeps its place: it may have been written before the later batches, and the broker's duplicate
-            // window counts from there.
+            // A retried batch keeps its place: it may have been written before the later batches, and the broker's
+            // duplicate window counts from there.
             batch.Place = _sentBatchCount++;
         }
 

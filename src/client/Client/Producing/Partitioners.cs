@@ -8,13 +8,17 @@ namespace Milena.Client;
 /// <param name="hasKey">False for a key that is null.</param>
 /// <param name="partitions">How many the topic has.</param>
 /// <returns>
-/// A number from 0 on, or null for any partition: the producer then fills one batch after the other, and prefers partitions with short queues.
+/// A number from 0 on, or null for any partition: the producer then fills one batch after the other, and prefers
+/// partitions with short queues.
 /// </returns>
 public delegate int? Partitioner(string topic, ReadOnlySpan<byte> key, bool hasKey, int partitions);
 
-/// <summary>The partitioners of other Kafka clients. Producers of one topic that use the same one agree on where a key lies.</summary>
+/// <summary>
+/// The partitioners of other Kafka clients. Producers of one topic that use the same one agree on where a key lies.
+/// </summary>
 /// <remarks>
-/// The names are librdkafka's. Those that end in Random give keys that are null any partition, the others treat them as empty keys.
+/// The names are librdkafka's. Those that end in Random give keys that are null any partition, the others treat them as
+/// empty keys.
 /// </remarks>
 public static class Partitioners
 {
@@ -26,16 +30,24 @@ public static class Partitioners
         static (_, key, hasKey, partitions) => hasKey ? Murmur2Hash.PartitionOf(key, partitions) : null;
 
     /// <summary>As <see cref="Murmur2Random"/>, but all records without a key go to one partition.</summary>
-    public static Partitioner Murmur2 { get; } = static (_, key, _, partitions) => Murmur2Hash.PartitionOf(key, partitions);
+    public static Partitioner Murmur2 { get; } =
+        static (_, key, _, partitions) => Murmur2Hash.PartitionOf(key, partitions);
 
-    /// <summary>The default of librdkafka, and so of Confluent's clients for .NET, Go and Python. Empty keys go to any partition, too.</summary>
-    public static Partitioner ConsistentRandom { get; } = static (_, key, _, partitions) => key.Length > 0 ? PartitionByCrc32(key, partitions) : null;
+    /// <summary>
+    /// The default of librdkafka, and so of Confluent's clients for .NET, Go and Python. Empty keys go to any
+    /// partition, too.
+    /// </summary>
+    public static Partitioner ConsistentRandom { get; } =
+        static (_, key, _, partitions) => key.Length > 0 ? PartitionByCrc32(key, partitions) : null;
 
-    /// <summary>As <see cref="ConsistentRandom"/>, but all records with an empty key or none go to one partition.</summary>
+    /// <summary>
+    /// As <see cref="ConsistentRandom"/>, but all records with an empty key or none go to one partition.
+    /// </summary>
     public static Partitioner Consistent { get; } = static (_, key, _, partitions) => PartitionByCrc32(key, partitions);
 
     /// <summary>Sarama's default.</summary>
-    public static Partitioner Fnv1aRandom { get; } = static (_, key, hasKey, partitions) => hasKey ? PartitionByFnv1a(key, partitions) : null;
+    public static Partitioner Fnv1aRandom { get; } =
+        static (_, key, hasKey, partitions) => hasKey ? PartitionByFnv1a(key, partitions) : null;
 
     /// <summary>As <see cref="Fnv1aRandom"/>, but all records without a key go to one partition.</summary>
     public static Partitioner Fnv1a { get; } = static (_, key, _, partitions) => PartitionByFnv1a(key, partitions);
@@ -43,7 +55,8 @@ public static class Partitioners
     /// <summary>Ignores keys (<c>partitioner.ignore.keys</c>).</summary>
     public static Partitioner Random { get; } = static (_, _, _, _) => null;
 
-    private static int PartitionByCrc32(ReadOnlySpan<byte> key, int partitions) => (int)(Crc32.HashToUInt32(key) % (uint)partitions);
+    private static int PartitionByCrc32(ReadOnlySpan<byte> key, int partitions) =>
+        (int)(Crc32.HashToUInt32(key) % (uint)partitions);
 
     private static int PartitionByFnv1a(ReadOnlySpan<byte> key, int partitions)
     {

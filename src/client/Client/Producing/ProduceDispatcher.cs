@@ -8,19 +8,33 @@ namespace Milena.Client;
 /// <summary>A batch that was taken from its queue to be sent.</summary>
 internal readonly record struct ReadyBatch(PartitionQueue Queue, ProducerBatch Batch);
 
-/// <summary>Sends batches to their leader in Produce requests, and passes exactly one result for each to the <see cref="BatchCompleter"/>.</summary>
+/// <summary>
+/// Sends batches to their leader in Produce requests, and passes exactly one result for each to the
+/// <see cref="BatchCompleter"/>.
+/// </summary>
 internal sealed class ProduceDispatcher(
-    ClusterLink cluster, ProducerOptions options, BatchCompleter completer, LeaderRefresher leaders, SenderSignal signal)
+    ClusterLink cluster,
+    ProducerOptions options,
+    BatchCompleter completer,
+    LeaderRefresher leaders,
+    SenderSignal signal)
 {
     /// <summary>The number of requests without a response, by broker.</summary>
     private readonly ConcurrentDictionary<int, int> _inFlight = new();
 
-    /// <summary>The number of requests that wait for a connection, by broker. A later request could overtake them, so none is sent.</summary>
+    /// <summary>
+    /// The number of requests that wait for a connection, by broker. A later request could overtake them, so none is
+    /// sent.
+    /// </summary>
     private readonly ConcurrentDictionary<int, int> _connecting = new();
 
-    public bool CanSendTo(int broker) => _inFlight.GetValueOrDefault(broker) < options.MaxInFlight && _connecting.GetValueOrDefault(broker) == 0;
+    public bool CanSendTo(int broker) =>
+        _inFlight.GetValueOrDefault(broker) < options.MaxInFlight && _connecting.GetValueOrDefault(broker) == 0;
 
-    /// <summary>Sends the batches in as few requests as <see cref="ProducerOptions.MaxRequestBytes"/> allows. Does not wait for them.</summary>
+    /// <summary>
+    /// Sends the batches in as few requests as <see cref="ProducerOptions.MaxRequestBytes"/> allows. Does not wait for
+    /// them.
+    /// </summary>
     public void Send(int leader, List<ReadyBatch> batches)
     {
         var start = 0;
@@ -46,7 +60,8 @@ internal sealed class ProduceDispatcher(
         try
         {
             var view = cluster.View;
-            var sending = await EnqueueOnConnectionAsync(leader, CreateProduceRequest(batches, view)).ConfigureAwait(false);
+            var sending =
+                await EnqueueOnConnectionAsync(leader, CreateProduceRequest(batches, view)).ConfigureAwait(false);
             if (options.Acks == 0)
             {
                 await sending.ConfigureAwait(false);
@@ -70,7 +85,8 @@ internal sealed class ProduceDispatcher(
         {
             var code = e switch
             {
-                NotSupportedException or OperationCanceledException or ObjectDisposedException => ErrorCode.UnsupportedVersion,
+                NotSupportedException or OperationCanceledException or ObjectDisposedException =>
+                    ErrorCode.UnsupportedVersion,
                 _ => ErrorCode.UnknownServerError,
             };
             CompleteBatches(batches, new BatchResult(code, e.Message, HasResponse: false));
@@ -100,14 +116,17 @@ internal sealed class ProduceDispatcher(
                 PartitionData = [.. topic.Select(ready => new ProduceRequest.PartitionProduceData
                 {
                     Index = ready.Queue.Partition.Partition,
-                    Records = new Records(ready.Batch.GetBytesToSend(ready.Queue.Producer.Id, ready.Queue.Producer.Epoch))
+                    Records = new Records(
+                        ready.Batch.GetBytesToSend(ready.Queue.Producer.Id, ready.Queue.Producer.Epoch))
                 })],
             }),
         ],
     };
 
     /// <summary>Completes when the request is queued on its connection, which fixes its order.</summary>
-    /// <returns>A task that completes with the response. With acks=0, it completes when the request is written.</returns>
+    /// <returns>
+    /// A task that completes with the response. With acks=0, it completes when the request is written.
+    /// </returns>
     private async Task<Task> EnqueueOnConnectionAsync(int leader, ProduceRequest request)
     {
         var connecting = cluster.ConnectAsync(leader, ConnectionUse.Producing, cluster.Closing);
@@ -125,7 +144,8 @@ internal sealed class ProduceDispatcher(
                 return WriteWithoutAckAsync(connection, request);
             }
 
-            return connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, cluster.Options.RequestTimeout, cluster.Closing);
+            return connection.AskAsync<ProduceResponse>(
+                ApiKey.Produce, request, cluster.Options.RequestTimeout, cluster.Closing);
         }
         finally
         {
@@ -146,13 +166,16 @@ internal sealed class ProduceDispatcher(
         }
         catch (TimeoutException)
         {
-            // The broker is not reading. Close the connection here, because with acks=0 no response timeout would close it.
+            // The broker is not reading. Close the connection here, because with acks=0 no response timeout would close
+            // it.
             await connection.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }
 
-    /// <param name="view">The view that the request was made from. Newer versions of the response name a topic only by its id.</param>
+    /// <param name="view">
+    /// The view that the request was made from. Newer versions of the response name a topic only by its id.
+    /// </param>
     private static BatchResult FindPartitionResult(TopicPartition partition, ProduceResponse response, ClusterView view)
     {
         var topicId = view.Topics.GetValueOrDefault(partition.Topic)?.Id;

@@ -3,15 +3,21 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>One of several records of a key that are written together.</summary>
-internal sealed record RunRecord(byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers, long TimestampMs);
+internal sealed record RunRecord(
+    byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers, long TimestampMs);
 
 public sealed partial class Producer
 {
-    /// <summary>Writes the first records of a key in one batch, all or none, so that none overtakes a rejected one.</summary>
-    /// <remarks>A rejection fails the whole batch, which may also hold other runs. Use a producer that sends only runs.</remarks>
+    /// <summary>
+    /// Writes the first records of a key in one batch, all or none, so that none overtakes a rejected one.
+    /// </summary>
+    /// <remarks>
+    /// A rejection fails the whole batch, which may also hold other runs. Use a producer that sends only runs.
+    /// </remarks>
     /// <returns>How many records were written: as many as fit into a batch, and at least one.</returns>
     /// <exception cref="ClientException">The batch has failed.</exception>
-    internal async Task<int> SendRunAsync(string topic, byte[] key, IEnumerable<RunRecord> records, CancellationToken cancellation)
+    internal async Task<int> SendRunAsync(
+        string topic, byte[] key, IEnumerable<RunRecord> records, CancellationToken cancellation)
     {
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null;
         var activity = StartSendActivity(topic, ref headers);
@@ -38,7 +44,9 @@ public sealed partial class Producer
         foreach (var (value, headers, timestampMs) in records.Take(ProducerBatch.MaxRecords))
         {
             var tracedHeaders = ClientTelemetry.IsTracing ? ClientTelemetry.WithTrace(headers) : headers;
-            var record = new OutgoingRecord(key, hasKey: true, value, value is not null, tracedHeaders, partition: null, timestampMs, isPosted: false);
+            var record = new OutgoingRecord(
+                key, hasKey: true, value, value is not null, tracedHeaders, partition: null, timestampMs,
+                isPosted: false);
             bytes += record.Bytes;
             if (run.Count > 0 && bytes > maxBytes)
             {

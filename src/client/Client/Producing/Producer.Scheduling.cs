@@ -6,13 +6,21 @@ namespace Milena.Client;
 
 public sealed partial class Producer
 {
-    /// <summary>Sends one record to a schedule topic, from which the cluster delivers it to that topic's target at a given time.</summary>
+    /// <summary>
+    /// Sends one record to a schedule topic, from which the cluster delivers it to that topic's target at a given time.
+    /// </summary>
     /// <param name="topic">A topic with the setting <c>milena.schedule.target</c>.</param>
-    /// <param name="keys">Writes the key. Like <paramref name="values"/>, it is called with the name of the target.</param>
-    /// <param name="deliverAt">At most 366 days ahead. A time that has passed delivers the record at once. It replaces a time in the headers.</param>
+    /// <param name="keys">
+    /// Writes the key. Like <paramref name="values"/>, it is called with the name of the target.
+    /// </param>
+    /// <param name="deliverAt">
+    /// At most 366 days ahead. A time that has passed delivers the record at once. It replaces a time in the headers.
+    /// </param>
     /// <param name="id">Names the schedule; null for the key. A schedule replaces the waiting one of its name.</param>
     /// <returns>Completes with the record's place in the schedule topic when it is acknowledged.</returns>
-    /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
+    /// <exception cref="ClientException">
+    /// The topic is no schedule topic, or the cluster refused the record or did not respond in time.
+    /// </exception>
     public ValueTask<RecordPosition> ScheduleAsync<TKey, TValue>(
         string topic,
         TKey? key,
@@ -26,7 +34,8 @@ public sealed partial class Producer
     {
         if (value is null)
         {
-            throw new ArgumentNullException(nameof(value), "A record without a value cannot be scheduled, because it cancels a schedule.");
+            throw new ArgumentNullException(
+                nameof(value), "A record without a value cannot be scheduled, because it cancels a schedule.");
         }
 
         var dueMs = Math.Max(Schedules.ToDueMs(deliverAt), Schedules.MinEpochMs);
@@ -40,14 +49,25 @@ public sealed partial class Producer
     }
 
     /// <summary>Cancels a waiting schedule. Nothing happens if there is none, or if it was delivered.</summary>
-    /// <param name="key">The key of a schedule without an id. For one with an id, use <see cref="CancelScheduleByIdAsync"/>.</param>
-    /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
-    public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation = default) =>
-        SendToScheduleTopicAsync(topic, key, value: null, keys, Serdes.For<byte[]>(), id: null, headers: null, cancellation);
+    /// <param name="key">
+    /// The key of a schedule without an id. For one with an id, use <see cref="CancelScheduleByIdAsync"/>.
+    /// </param>
+    /// <exception cref="ClientException">
+    /// The topic is no schedule topic, or the cluster refused the record or did not respond in time.
+    /// </exception>
+    public ValueTask<RecordPosition> CancelScheduleAsync<TKey>(
+        string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation = default) =>
+        SendToScheduleTopicAsync(
+            topic, key, value: null, keys, Serdes.For<byte[]>(), id: null, headers: null, cancellation);
 
-    /// <summary>Cancels the waiting schedule that was given this id. Nothing happens if there is none, or if it was delivered.</summary>
-    /// <exception cref="ClientException">The topic is no schedule topic, or the cluster refused the record or did not respond in time.</exception>
-    public ValueTask<RecordPosition> CancelScheduleByIdAsync(string topic, string id, CancellationToken cancellation = default) =>
+    /// <summary>
+    /// Cancels the waiting schedule that was given this id. Nothing happens if there is none, or if it was delivered.
+    /// </summary>
+    /// <exception cref="ClientException">
+    /// The topic is no schedule topic, or the cluster refused the record or did not respond in time.
+    /// </exception>
+    public ValueTask<RecordPosition> CancelScheduleByIdAsync(
+        string topic, string id, CancellationToken cancellation = default) =>
         CancelScheduleAsync(topic, Encoding.UTF8.GetBytes(id), Serdes.For<byte[]>(), cancellation);
 
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster does not respond.</exception>
@@ -66,13 +86,20 @@ public sealed partial class Producer
         async Task<OwnedRecord> CreateScheduleRecordAsync()
         {
             var (target, partitions) = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
-            var preparing = PrepareSerdes(target, key, value, keys, values, headers, cancellation) ?? Task.CompletedTask;
-            var record = await SerializeWhenPreparedAsync(preparing, target, key, value, keys, values, headers, partition: null, ResolveTimestampMs(null), isPosted: false)
+            var preparing = PrepareSerdes(target, key, value, keys, values, headers, cancellation)
+                ?? Task.CompletedTask;
+            var record = await SerializeWhenPreparedAsync(
+                preparing, target, key, value, keys, values, headers, partition: null, ResolveTimestampMs(null),
+                isPosted: false)
                 .ConfigureAwait(false);
             if (id is not null)
             {
                 // The id becomes the key in the schedule topic, and the record's own key moves to a header.
-                record = record with { Key = Encoding.UTF8.GetBytes(id), Headers = [.. record.Headers!, new(Schedules.KeyHeader, record.Key)] };
+                record = record with
+                {
+                    Key = Encoding.UTF8.GetBytes(id),
+                    Headers = [.. record.Headers!, new(Schedules.KeyHeader, record.Key)],
+                };
             }
 
             // The broker accepts no other partition, whatever this producer's partitioner is.

@@ -52,7 +52,8 @@ public sealed partial class Producer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Begins a transaction: what this producer sends until its end is seen by readers of committed records as a whole, or not at all.
+    /// Begins a transaction: what this producer sends until its end is seen by readers of committed records as a whole,
+    /// or not at all.
     /// </summary>
     /// <exception cref="InvalidOperationException">
     /// The producer has no <see cref="ProducerOptions.TransactionalId"/>, or its last transaction is still open.
@@ -73,12 +74,13 @@ public sealed partial class Producer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Sends one record. The records of a partition are written in the order of the calls, whether or not a call waits for those before it.
+    /// Sends one record. The records of a partition are written in the order of the calls, whether or not a call waits
+    /// for those before it.
     /// </summary>
     /// <param name="headers">Not to be changed until the record is acknowledged.</param>
     /// <param name="partition">
-    /// Null: chosen by <see cref="ProducerOptions.Partitioner"/>. A partition that the topic does not have yet is waited for, up to
-    /// <see cref="ProducerOptions.UnknownPartitionTimeout"/>.
+    /// Null: chosen by <see cref="ProducerOptions.Partitioner"/>. A partition that the topic does not have yet is
+    /// waited for, up to <see cref="ProducerOptions.UnknownPartitionTimeout"/>.
     /// </param>
     /// <param name="timestamp">Null: now.</param>
     /// <param name="cancellation">Cancels the wait. A record that is already in a batch is still sent.</param>
@@ -95,13 +97,21 @@ public sealed partial class Producer : IAsyncDisposable
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
         SendAsync(topic,
-            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, ResolveTimestampMs(timestamp), isPosted: false), cancellation);
+            new OutgoingRecord(
+                key, key is not null, value, value is not null, headers, partition, ResolveTimestampMs(timestamp),
+                isPosted: false),
+            cancellation);
 
     /// <summary>
-    /// Sends one record without waiting until it is acknowledged; <see cref="FlushAsync"/> reports whether all were. For many records in a row.
+    /// Sends one record without waiting until it is acknowledged; <see cref="FlushAsync"/> reports whether all were.
+    /// For many records in a row.
     /// </summary>
-    /// <returns>Completes when the buffer has space for the record. Awaiting it slows the caller down to the speed of the cluster.</returns>
-    /// <inheritdoc cref="SendAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"
+    /// <returns>
+    /// Completes when the buffer has space for the record. Awaiting it slows the caller down to the speed of the
+    /// cluster.
+    /// </returns>
+    /// <inheritdoc cref="SendAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?,
+    /// DateTimeOffset?, CancellationToken)"
     ///     path="/param"/>
     public ValueTask PostAsync(
         string topic,
@@ -112,20 +122,29 @@ public sealed partial class Producer : IAsyncDisposable
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
         PostAsync(topic,
-            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, ResolveTimestampMs(timestamp), isPosted: true), cancellation);
+            new OutgoingRecord(
+                key, key is not null, value, value is not null, headers, partition, ResolveTimestampMs(timestamp),
+                isPosted: true),
+            cancellation);
 
-    /// <summary>Returns the partition count of a topic. A missing topic is waited for, and created if the brokers auto-create topics.</summary>
-    /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
+    /// <summary>
+    /// Returns the partition count of a topic. A missing topic is waited for, and created if the brokers auto-create
+    /// topics.
+    /// </summary>
+    /// <exception cref="ClientException">
+    /// There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.
+    /// </exception>
     public async Task<int> CountPartitionsAsync(string topic, CancellationToken cancellation = default) =>
         (await _cluster.GetTopicAsync(topic, cancellation).ConfigureAwait(false)).Partitions.Length;
 
     /// <summary>
-    /// Sends what is collected without waiting for more, and completes when each record before this call is acknowledged or has failed.
+    /// Sends what is collected without waiting for more, and completes when each record before this call is
+    /// acknowledged or has failed.
     /// </summary>
     /// <exception cref="ClientException">
     /// A record of
-    /// <see cref="PostAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/> has
-    /// failed since the last flush.
+    /// <see cref="PostAsync(string, byte[], byte[], IReadOnlyList{KeyValuePair{string, byte[]}}, int?, DateTimeOffset?, CancellationToken)"/>
+    /// has failed since the last flush.
     /// </exception>
     public async Task FlushAsync(CancellationToken cancellation = default)
     {
@@ -139,7 +158,10 @@ public sealed partial class Producer : IAsyncDisposable
     /// <inheritdoc cref="BatchCompleter.HasFailedToPost"/>
     internal bool HasFailedToPost(string topic) => _sender.Completer.HasFailedToPost(topic);
 
-    /// <summary>Waits for all records, and throws no failure. The caller learns of those from its transaction, or topic by topic.</summary>
+    /// <summary>
+    /// Waits for all records, and throws no failure. The caller learns of those from its transaction, or topic by
+    /// topic.
+    /// </summary>
     internal async Task WriteAllAsync(CancellationToken cancellation)
     {
         await WaitForPendingRecordsAsync(cancellation).ConfigureAwait(false);
@@ -149,8 +171,8 @@ public sealed partial class Producer : IAsyncDisposable
     /// <summary>Fails all records of a transaction that are not written yet.</summary>
     internal async Task DropAllAsync(CancellationToken cancellation)
     {
-        // Drop the buffered records first: other records may be waiting for their memory, which would stay in use for minutes if the
-        // cluster does not respond.
+        // Drop the buffered records first: other records may be waiting for their memory, which would stay in use for
+        // minutes if the cluster does not respond.
         _sender.Completer.FailWaiting(Queues, BatchCompleter.CreateTransactionEndedError());
         foreach (var accumulator in _accumulators.Values)
         {
@@ -170,7 +192,9 @@ public sealed partial class Producer : IAsyncDisposable
         }
     }
 
-    /// <summary>Aborts an open transaction, flushes, and closes the producer. Failures of posted records are logged.</summary>
+    /// <summary>
+    /// Aborts an open transaction, flushes, and closes the producer. Failures of posted records are logged.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (!_isDisposed)
@@ -213,12 +237,17 @@ public sealed partial class Producer : IAsyncDisposable
         if (PrepareSerdes(topic, key, value, keys, values, headers, cancellation) is { } preparing)
         {
             var activity = StartSendActivity(topic, ref headers);
-            var record = SerializeWhenPreparedAsync(preparing, topic, key, value, keys, values, headers, partition, ResolveTimestampMs(timestamp), isPosted: false);
-            return TrackSendActivity(activity, new ValueTask<RecordPosition>(AppendAndWaitAsync(GetAccumulatorForSend(topic), record, cancellation)));
+            var record = SerializeWhenPreparedAsync(
+                preparing, topic, key, value, keys, values, headers, partition, ResolveTimestampMs(timestamp),
+                isPosted: false);
+            return TrackSendActivity(
+                activity,
+                new ValueTask<RecordPosition>(AppendAndWaitAsync(GetAccumulatorForSend(topic), record, cancellation)));
         }
 
         using var bytes = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
-        return SendAsync(topic, bytes.AsOutgoing(headers, partition, ResolveTimestampMs(timestamp), isPosted: false), cancellation);
+        return SendAsync(
+            topic, bytes.AsOutgoing(headers, partition, ResolveTimestampMs(timestamp), isPosted: false), cancellation);
     }
 
     /// <param name="keys">Writes the key.</param>
@@ -242,29 +271,39 @@ public sealed partial class Producer : IAsyncDisposable
                 headers = ClientTelemetry.WithTrace(headers);
             }
 
-            var record = SerializeWhenPreparedAsync(preparing, topic, key, value, keys, values, headers, partition, ResolveTimestampMs(timestamp), isPosted: true);
+            var record = SerializeWhenPreparedAsync(
+                preparing, topic, key, value, keys, values, headers, partition, ResolveTimestampMs(timestamp),
+                isPosted: true);
             return new ValueTask(GetAccumulatorForSend(topic).AppendAsync(record, cancellation));
         }
 
         using var bytes = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
-        return PostAsync(topic, bytes.AsOutgoing(headers, partition, ResolveTimestampMs(timestamp), isPosted: true), cancellation);
+        return PostAsync(
+            topic, bytes.AsOutgoing(headers, partition, ResolveTimestampMs(timestamp), isPosted: true), cancellation);
     }
 
     /// <returns>Null when the record can be written at once, as almost all can.</returns>
     private static Task? PrepareSerdes<TKey, TValue>(
-        string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
+        string topic,
+        TKey? key,
+        TValue? value,
+        ISerde<TKey> keys,
+        ISerde<TValue> values,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
         CancellationToken cancellation)
     {
         Task? keyPreparation = null;
         if (keys is IRecordSerde<TKey>)
         {
-            keyPreparation = Preparation.StartForWrite(key, keys, new RecordPart(topic, isKey: true, headers), cancellation);
+            keyPreparation = Preparation.StartForWrite(
+                key, keys, new RecordPart(topic, isKey: true, headers), cancellation);
         }
 
         Task? valuePreparation = null;
         if (values is IRecordSerde<TValue>)
         {
-            valuePreparation = Preparation.StartForWrite(value, values, new RecordPart(topic, isKey: false, headers), cancellation);
+            valuePreparation = Preparation.StartForWrite(
+                value, values, new RecordPart(topic, isKey: false, headers), cancellation);
         }
 
         return Preparation.Combine(keyPreparation, valuePreparation);
@@ -347,12 +386,14 @@ public sealed partial class Producer : IAsyncDisposable
         return EndActivityWhenSentAsync(activity, sending);
     }
 
-    private static async ValueTask<RecordPosition> EndActivityWhenSentAsync(Activity activity, ValueTask<RecordPosition> sending)
+    private static async ValueTask<RecordPosition> EndActivityWhenSentAsync(
+        Activity activity, ValueTask<RecordPosition> sending)
     {
         try
         {
             var position = await sending.ConfigureAwait(false);
-            activity.SetTag("messaging.destination.partition.id", position.Partition).SetTag("messaging.kafka.offset", position.Offset);
+            activity.SetTag("messaging.destination.partition.id", position.Partition)
+                .SetTag("messaging.kafka.offset", position.Offset);
             return position;
         }
         catch (ClientException e)
@@ -366,12 +407,14 @@ public sealed partial class Producer : IAsyncDisposable
         }
     }
 
-    private ValueTask<RecordPosition> SendUntraced(string topic, in OutgoingRecord record, CancellationToken cancellation)
+    private ValueTask<RecordPosition> SendUntraced(
+        string topic, in OutgoingRecord record, CancellationToken cancellation)
     {
         var accumulator = GetAccumulatorForSend(topic, record);
         if (!accumulator.TryAppend(record, out var appended))
         {
-            return new ValueTask<RecordPosition>(AppendAndWaitAsync(accumulator, Task.FromResult(record.ToOwned()), cancellation));
+            return new ValueTask<RecordPosition>(
+                AppendAndWaitAsync(accumulator, Task.FromResult(record.ToOwned()), cancellation));
         }
 
         var written = new ValueTask<RecordPosition>(appended.Batch, appended.Index);
@@ -399,7 +442,10 @@ public sealed partial class Producer : IAsyncDisposable
         TopicAccumulator accumulator, Task<OwnedRecord> record, CancellationToken cancellation)
     {
         var appended = await accumulator.AppendAsync(record, cancellation).ConfigureAwait(false);
-        return await new ValueTask<RecordPosition>(appended.Batch, appended.Index).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
+        return await new ValueTask<RecordPosition>(appended.Batch, appended.Index)
+            .AsTask()
+            .WaitAsync(cancellation)
+            .ConfigureAwait(false);
     }
 
     private TopicAccumulator GetAccumulatorForSend(string topic, in OutgoingRecord record)
@@ -413,7 +459,8 @@ public sealed partial class Producer : IAsyncDisposable
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         _transactions?.EnlistWrite();
         return _accumulators.GetOrAdd(topic,
-            static (topic, producer) => new TopicAccumulator(topic, producer._cluster, producer._options, producer._memory, producer._sender),
+            static (topic, producer) =>
+                new TopicAccumulator(topic, producer._cluster, producer._options, producer._memory, producer._sender),
             this);
     }
 
@@ -451,5 +498,6 @@ public sealed partial class Producer : IAsyncDisposable
         }
     }
 
-    private long ResolveTimestampMs(DateTimeOffset? timestamp) => (timestamp ?? _cluster.Options.Time.GetUtcNow()).ToUnixTimeMilliseconds();
+    private long ResolveTimestampMs(DateTimeOffset? timestamp) =>
+        (timestamp ?? _cluster.Options.Time.GetUtcNow()).ToUnixTimeMilliseconds();
 }

@@ -5,8 +5,8 @@ namespace Milena.Client;
 
 /// <summary>Records of one partition that travel and are written together.</summary>
 /// <remarks>
-/// The callers of all its records await the batch itself, so a record needs no task of its own. The ValueTask token is the
-/// record's index in the batch.
+/// The callers of all its records await the batch itself, so a record needs no task of its own. The ValueTask token is
+/// the record's index in the batch.
 /// </remarks>
 internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposable
 {
@@ -16,11 +16,14 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     private readonly TopicPartition _partition;
     private readonly ProducerOptions _options;
     private readonly RecordBatchBuilder _builder;
-    private readonly TaskCompletionSource<BatchPart[]> _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<BatchPart[]> _written =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<BatchPart> _parts = [];
     private readonly Lock _lock = new();
 
-    /// <summary>For a sub-batch: the batch that it was split from, and the index of each of its records there.</summary>
+    /// <summary>
+    /// For a sub-batch: the batch that it was split from, and the index of each of its records there.
+    /// </summary>
     private (ProducerBatch Parent, IReadOnlyList<int> Indexes)? _origin;
     private int _completedRecords;
     private Memory<byte> _bytes;
@@ -53,20 +56,28 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     public long Memory { get; private set; }
 
     /// <summary>
-    /// The batch's first sequence number; -1 until it is first sent. Only idempotent producers send it to brokers, but it always
-    /// orders a partition's batches.
+    /// The batch's first sequence number; -1 until it is first sent. Only idempotent producers send it to brokers, but
+    /// it always orders a partition's batches.
     /// </summary>
     public int BaseSequence { get; set; } = -1;
 
-    /// <summary>How many batches of the partition had been sent when this one was first sent with its current sequence; -1 until then.</summary>
+    /// <summary>
+    /// How many batches of the partition had been sent when this one was first sent with its current sequence; -1 until
+    /// then.
+    /// </summary>
     public long Place { get; set; } = -1;
 
     public int Attempts { get; private set; }
 
-    /// <summary>Whether a rejection fails all its records. Otherwise the batch is split, or sent again without the rejected ones.</summary>
+    /// <summary>
+    /// Whether a rejection fails all its records. Otherwise the batch is split, or sent again without the rejected
+    /// ones.
+    /// </summary>
     public bool IsIndivisible { get; set; }
 
-    /// <summary>Whether the batch has a record whose caller does not wait for it. A flush reports the failure of such a record.</summary>
+    /// <summary>
+    /// Whether the batch has a record whose caller does not wait for it. A flush reports the failure of such a record.
+    /// </summary>
     public bool HasPosted { get; private set; }
 
     /// <summary>Completes when each of its records is written or has failed, and never fails itself.</summary>
@@ -96,8 +107,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
                 }
                 catch (Exception)
                 {
-                    // Do not fail the current caller, whose record is in another batch. The sender gets the same error, and reports
-                    // it to this batch's callers.
+                    // Do not fail the current caller, whose record is in another batch. The sender gets the same error,
+                    // and reports it to this batch's callers.
                 }
             }
         }
@@ -126,7 +137,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
 
     /// <summary>An attempt to send it has ended.</summary>
     /// <param name="hasResponse">
-    /// Without a response, a node in this process may still be writing these bytes, so they must not be changed or reused.
+    /// Without a response, a node in this process may still be writing these bytes, so they must not be changed or
+    /// reused.
     /// </param>
     public void RecordAttempt(bool hasResponse)
     {
@@ -134,7 +146,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         _mayBytesBeInUse |= !hasResponse;
     }
 
-    /// <summary>Splits the records into two batches of half the size. Their results become the result of this batch.</summary>
+    /// <summary>
+    /// Splits the records into two batches of half the size. Their results become the result of this batch.
+    /// </summary>
     public (ProducerBatch First, ProducerBatch Second) Split()
     {
         var half = Records / 2;
@@ -186,7 +200,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
             return ValueTaskSourceStatus.Pending;
         }
 
-        return FindPartOfRecord(token).Failure is null ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Faulted;
+        return FindPartOfRecord(token).Failure is null
+            ? ValueTaskSourceStatus.Succeeded
+            : ValueTaskSourceStatus.Faulted;
     }
 
     public RecordPosition GetResult(short token)
@@ -201,9 +217,11 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         return new RecordPosition(_partition.Topic, _partition.Partition, part.GetOffset(token));
     }
 
-    public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
+    public void OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags)
     {
-        var awaiter = _written.Task.ConfigureAwait(flags.HasFlag(ValueTaskSourceOnCompletedFlags.UseSchedulingContext)).GetAwaiter();
+        var awaiter = _written.Task.ConfigureAwait(flags.HasFlag(ValueTaskSourceOnCompletedFlags.UseSchedulingContext))
+            .GetAwaiter();
         void Continue() => continuation(state);
         if (flags.HasFlag(ValueTaskSourceOnCompletedFlags.FlowExecutionContext))
         {
@@ -218,15 +236,22 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     private ProducerBatch CreateSubBatch(Func<int, bool> includesRecord)
     {
         var parentIndexes = new List<int>();
-        var subBatch = new ProducerBatch(_partition, _options, CreatedAt, UncompressedBytes / 2) { _origin = (this, parentIndexes) };
+        var subBatch = new ProducerBatch(_partition, _options, CreatedAt, UncompressedBytes / 2)
+        {
+            _origin = (this, parentIndexes),
+        };
         var records = new RecordReader(_builder.Records);
-        var firstTimestamp = RecordBatchHeader.TryRead(_bytes.Span, out var header) == ErrorCode.None ? header.BaseTimestamp : 0;
+        var firstTimestamp = RecordBatchHeader.TryRead(_bytes.Span, out var header) == ErrorCode.None
+            ? header.BaseTimestamp
+            : 0;
         for (var index = 0; records.TryRead(out var record); index++)
         {
             if (includesRecord(index))
             {
-                subBatch.Add(new OutgoingRecord(record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.CopyFrom(record), null,
-                    firstTimestamp + record.TimestampDelta, HasPosted));
+                subBatch.Add(
+                    new OutgoingRecord(
+                        record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.CopyFrom(record), null,
+                        firstTimestamp + record.TimestampDelta, HasPosted));
                 parentIndexes.Add(index);
             }
         }
@@ -302,7 +327,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 }
 
-/// <summary>The result for a range of a batch's records. It covers the whole batch, unless the batch was split.</summary>
+/// <summary>
+/// The result for a range of a batch's records. It covers the whole batch, unless the batch was split.
+/// </summary>
 /// <param name="First">The index of the first record in the batch.</param>
 /// <param name="BaseOffset">The offset of the first one; -1 where the broker does not say.</param>
 internal readonly record struct BatchPart(int First, int Records, long BaseOffset, ClientException? Failure)

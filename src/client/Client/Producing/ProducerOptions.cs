@@ -6,7 +6,8 @@ namespace Milena.Client;
 public sealed record ProducerOptions
 {
     /// <summary>
-    /// -1: all in-sync replicas have a record before it counts as sent; 1: its leader alone; 0: no response is awaited (<c>acks</c>).
+    /// -1: all in-sync replicas have a record before it counts as sent; 1: its leader alone; 0: no response is awaited
+    /// (<c>acks</c>).
     /// </summary>
     public short Acks { get; init; } = -1;
 
@@ -14,27 +15,35 @@ public sealed record ProducerOptions
     public TimeSpan Linger { get; init; } = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// Bytes of records that fill a batch (<c>batch.size</c>). The Java client's default is 16 KiB; larger batches cost brokers and
-    /// clients less for each record.
+    /// Bytes of records that fill a batch (<c>batch.size</c>). The Java client's default is 16 KiB; larger batches cost
+    /// brokers and clients less for each record.
     /// </summary>
     public int BatchBytes { get; init; } = 262_144;
 
-    /// <summary>Chooses partitions; <see cref="Partitioners"/> has those of other clients (<c>partitioner.class</c>).</summary>
+    /// <summary>
+    /// Chooses partitions; <see cref="Partitioners"/> has those of other clients (<c>partitioner.class</c>).
+    /// </summary>
     public Partitioner Partitioner { get; init; } = Partitioners.Murmur2Random;
 
     /// <summary>The largest request, and with it the largest record (<c>max.request.size</c>).</summary>
     public int MaxRequestBytes { get; init; } = 1_048_576;
 
-    /// <summary>Bytes that may wait to be sent; further calls wait until there is space (<c>buffer.memory</c>).</summary>
+    /// <summary>
+    /// Bytes that may wait to be sent; further calls wait until there is space (<c>buffer.memory</c>).
+    /// </summary>
     public long BufferBytes { get; init; } = 32 << 20;
 
-    /// <summary>How long a record may take, from the call to the acknowledgement (<c>delivery.timeout.ms</c>).</summary>
+    /// <summary>
+    /// How long a record may take, from the call to the acknowledgement (<c>delivery.timeout.ms</c>).
+    /// </summary>
     public TimeSpan DeliveryTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// How long a record waits for a partition that it names and that its topic does not have yet; null for <see cref="ClientOptions.CallTimeout"/>.
-    /// Later records for the topic wait behind it. With zero, the metadata is still refreshed once.
-    /// If set, buffered records also fail when their partition has been deleted for this long, and for at least a second.
+    /// How long a record waits for a partition that it names and that its topic does not have yet; null for
+    /// <see cref="ClientOptions.CallTimeout"/>. Later records for the topic wait behind it. With zero, the metadata is
+    /// still refreshed once.
+    /// If set, buffered records also fail when their partition has been deleted for this long, and for at least a
+    /// second.
     /// </summary>
     public TimeSpan? UnknownPartitionTimeout { get; init; }
 
@@ -45,25 +54,38 @@ public sealed record ProducerOptions
     public int? CompressionLevel { get; init; }
 
     /// <summary>
-    /// Makes brokers write each record once and in order, despite retries (<c>enable.idempotence</c>). Needs <see cref="Acks"/> -1.
+    /// Makes brokers write each record once and in order, despite retries (<c>enable.idempotence</c>). Needs
+    /// <see cref="Acks"/> -1.
     /// </summary>
     public bool Idempotent { get; init; } = true;
 
     /// <summary>
-    /// Makes the producer transactional: it can then send only in transactions. A newer producer with the same id fences this one
-    /// (<c>transactional.id</c>).
+    /// Makes the producer transactional: it can then send only in transactions. A newer producer with the same id
+    /// fences this one (<c>transactional.id</c>).
     /// </summary>
     public string? TransactionalId { get; init; }
 
-    /// <summary>After this time the cluster aborts a transaction that is still open (<c>transaction.timeout.ms</c>).</summary>
+    /// <summary>
+    /// After this time the cluster aborts a transaction that is still open (<c>transaction.timeout.ms</c>).
+    /// </summary>
     public TimeSpan TransactionTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The most requests in flight to one broker, at most 5 for an idempotent producer (<c>max.in.flight.requests.per.connection</c>).
+    /// The most requests in flight to one broker, at most 5 for an idempotent producer
+    /// (<c>max.in.flight.requests.per.connection</c>).
     /// </summary>
     public int MaxInFlight { get; init; } = 5;
 
-    /// <summary>These options for a producer whose records are safe once they count as sent: all acks, idempotence, and no transactions.</summary>
+    /// <summary>
+    /// These options for a producer whose records are safe once they count as sent: all acks, idempotence, and no
+    /// transactions.
+    /// </summary>
     internal ProducerOptions WithAllAcks() =>
-        this with { Acks = -1, Idempotent = true, MaxInFlight = new ProducerOptions().MaxInFlight, TransactionalId = null };
+        this with
+        {
+            Acks = -1,
+            Idempotent = true,
+            MaxInFlight = new ProducerOptions().MaxInFlight,
+            TransactionalId = null,
+        };
 }

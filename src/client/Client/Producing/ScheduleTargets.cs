@@ -3,7 +3,10 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Caches the targets of schedule topics, and rejects other topics, which would deliver a record at once whatever its headers say. Thread-safe.</summary>
+/// <summary>
+/// Caches the targets of schedule topics, and rejects other topics, which would deliver a record at once whatever its
+/// headers say. Thread-safe.
+/// </summary>
 internal sealed class ScheduleTargets(ClusterLink cluster)
 {
     /// <summary>A topic keeps its target for life, so only a new id needs a new request.</summary>
@@ -40,7 +43,8 @@ internal sealed class ScheduleTargets(ClusterLink cluster)
     private async Task<string> DescribeTargetAsync(string topic)
     {
         var resource = ConfigResource.Topic(topic);
-        var configs = await new AdminClient(cluster).DescribeConfigsAsync([resource], [Schedules.TargetSetting], cancellation: cluster.Closing)
+        var configs = await new AdminClient(cluster)
+            .DescribeConfigsAsync([resource], [Schedules.TargetSetting], cancellation: cluster.Closing)
             .ConfigureAwait(false);
         var target = configs[resource].GetValueOrDefault(Schedules.TargetSetting)?.Value;
         if (string.IsNullOrEmpty(target))

@@ -9,14 +9,18 @@ namespace Milena.Client;
 
 /// <summary>The producer's background loop. Decides which batches are due, and for which broker.</summary>
 /// <remarks>
-/// A record's way: <see cref="TopicAccumulator"/> appends it to a batch, this loop takes the batch from its <see cref="PartitionQueue"/>,
-/// <see cref="ProduceDispatcher"/> sends it, and <see cref="BatchCompleter"/> completes it or queues it again.
+/// A record's way: <see cref="TopicAccumulator"/> appends it to a batch, this loop takes the batch from its
+/// <see cref="PartitionQueue"/>, <see cref="ProduceDispatcher"/> sends it, and <see cref="BatchCompleter"/> completes
+/// it or queues it again.
 /// </remarks>
 internal sealed partial class Sender : IAsyncDisposable
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>While a node's memory is short, a service stops writing after a few records. A longer wait for more would only stall it.</summary>
+    /// <summary>
+    /// While a node's memory is short, a service stops writing after a few records. A longer wait for more would only
+    /// stall it.
+    /// </summary>
     private static readonly TimeSpan LowMemoryLinger = TimeSpan.FromMilliseconds(5);
 
     /// <summary>A broker that has just started or was cut off may briefly not know a partition.</summary>
@@ -51,7 +55,8 @@ internal sealed partial class Sender : IAsyncDisposable
         _leaders = new LeaderRefresher(cluster, _signal, _stopping.Token);
         Completer = new BatchCompleter(cluster, options, memory, transactions, _leaders, logger);
         _dispatcher = new ProduceDispatcher(cluster, options, Completer, _leaders, _signal);
-        _running = SupervisedLoop.Restarts((error, pause) => Failed(logger, error, pause)).Start(RunSendLoopAsync, _stopping.Token);
+        _running = SupervisedLoop.Restarts((error, pause) => Failed(logger, error, pause))
+            .Start(RunSendLoopAsync, _stopping.Token);
     }
 
     public BatchCompleter Completer { get; }
@@ -120,7 +125,9 @@ internal sealed partial class Sender : IAsyncDisposable
         }
     }
 
-    /// <summary>Fails the batches of partitions that stay missing. Only new metadata counts, so an outage fails nothing.</summary>
+    /// <summary>
+    /// Fails the batches of partitions that stay missing. Only new metadata counts, so an outage fails nothing.
+    /// </summary>
     private void FailBatchesOfDeletedPartitions()
     {
         var view = _cluster.View;
@@ -143,7 +150,9 @@ internal sealed partial class Sender : IAsyncDisposable
             var since = previouslyMissing.GetValueOrDefault(queue, time.GetTimestamp());
             if (time.GetElapsedTime(since) >= _missingPartitionTimeout.Value)
             {
-                Completer.FailWaiting([queue], new ClientException(ErrorCode.UnknownTopicOrPartition, $"{queue.Partition} no longer exists."));
+                Completer.FailWaiting(
+                    [queue],
+                    new ClientException(ErrorCode.UnknownTopicOrPartition, $"{queue.Partition} no longer exists."));
             }
             else
             {
@@ -181,17 +190,23 @@ internal sealed partial class Sender : IAsyncDisposable
         }
         catch (Exception e) when (!_stopping.IsCancellationRequested)
         {
-            // The cluster refuses this producer, or the client was disposed first. Nothing can be sent, so fail the waiting records to report it.
-            var reason = e as ClientException ?? new ClientException(ErrorCode.UnsupportedVersion, $"No record can be sent: {e.Message}", e);
+            // The cluster refuses this producer, or the client was disposed first. Nothing can be sent, so fail the
+            // waiting records to report it.
+            var reason = e as ClientException
+                ?? new ClientException(ErrorCode.UnsupportedVersion, $"No record can be sent: {e.Message}", e);
             Completer.FailWaiting(_activeQueues, reason);
             return false;
         }
     }
 
-    /// <summary>Gives sequences to the partitions that need new ones, with a producer id that these have not seen. The others keep theirs.</summary>
+    /// <summary>
+    /// Gives sequences to the partitions that need new ones, with a producer id that these have not seen. The others
+    /// keep theirs.
+    /// </summary>
     private async Task BeginSequencesAsync()
     {
-        // A queue whose records have failed needs nothing. A later record would get the error of a request from before it.
+        // A queue whose records have failed needs nothing. A later record would get the error of a request from before
+        // it.
         var waiting = _activeQueues.FindAll(queue => queue.NeedsSequences && !queue.IsEmpty);
         if (waiting.Count == 0)
         {
@@ -230,14 +245,17 @@ internal sealed partial class Sender : IAsyncDisposable
         }
 
         var request = new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = int.MaxValue };
-        using var result = await _cluster.QueryAnyAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request, _stopping.Token)
+        using var result = await _cluster.QueryAnyAsync<InitProducerIdResponse>(
+            ApiKey.InitProducerId, request, _stopping.Token)
             .ConfigureAwait(false);
         var response = result.Message;
         if (response.ErrorCode == ErrorCode.ClusterAuthorizationFailed)
         {
-            // Brokers refuse a producer id if the client may not write to any topic. Their error names no topic, so add the topics here.
+            // Brokers refuse a producer id if the client may not write to any topic. Their error names no topic, so add
+            // the topics here.
             var topics = string.Join(", ", queues.Select(queue => $"'{queue.Partition.Topic}'").Distinct());
-            throw new ClientException(response.ErrorCode, $"The client may not write to {topics}: the cluster gives it no producer id.");
+            throw new ClientException(
+                response.ErrorCode, $"The client may not write to {topics}: the cluster gives it no producer id.");
         }
 
         if (response.ErrorCode != ErrorCode.None)
@@ -336,8 +354,12 @@ internal sealed class SenderSignal
     }
 
     /// <summary>Call it before a round looks for work, so that an event during the round causes another.</summary>
-    /// <remarks>A full fence: the round's reads could overtake a volatile write, and miss work whose <see cref="Set"/> found the flag set.</remarks>
+    /// <remarks>
+    /// A full fence: the round's reads could overtake a volatile write, and miss work whose <see cref="Set"/> found the
+    /// flag set.
+    /// </remarks>
     public void Reset() => Interlocked.Exchange(ref _isSet, 0);
 
-    public Task WaitAsync(TimeSpan timeout, CancellationToken cancellation) => _semaphore.WaitAsync(timeout, cancellation);
+    public Task WaitAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        _semaphore.WaitAsync(timeout, cancellation);
 }

@@ -2,7 +2,9 @@ using System.Buffers;
 
 namespace Milena.Client;
 
-/// <summary>The bytes of a key and a value, in a thread-local buffer. Use them before the thread does anything else.</summary>
+/// <summary>
+/// The bytes of a key and a value, in a thread-local buffer. Use them before the thread does anything else.
+/// </summary>
 internal readonly ref struct SerializedRecord
 {
     // Larger buffers are not reused: they are rarely needed, and every thread would keep one.
@@ -26,7 +28,12 @@ internal readonly ref struct SerializedRecord
 
     /// <param name="headers">Serdes may change them.</param>
     public static SerializedRecord Serialize<TKey, TValue>(
-        string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+        string topic,
+        TKey? key,
+        TValue? value,
+        ISerde<TKey> keys,
+        ISerde<TValue> values,
+        ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         // Take the buffer out of its slot while it is in use, because a serializer may itself send a record.
         var bytes = _cachedBuffer ?? new ArrayBufferWriter<byte>();
@@ -46,13 +53,19 @@ internal readonly ref struct SerializedRecord
         return new SerializedRecord(bytes, keyBytes, key is not null, value is not null);
     }
 
-    public OutgoingRecord AsOutgoing(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, int? partition, long timestampMs, bool isPosted) =>
+    public OutgoingRecord AsOutgoing(
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, int? partition, long timestampMs, bool isPosted) =>
         new(_bytes.WrittenSpan[.._keyBytes], _hasKey, _bytes.WrittenSpan[_keyBytes..], _hasValue, headers, partition, timestampMs, isPosted);
 
     public void Dispose() => _cachedBuffer = _bytes.Capacity <= MaxReusedBytes ? _bytes : null;
 
     private static void WriteKeyOrValue<T>(
-        string topic, bool isKey, T value, ISerde<T> serde, ArrayBufferWriter<byte> bytes, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+        string topic,
+        bool isKey,
+        T value,
+        ISerde<T> serde,
+        ArrayBufferWriter<byte> bytes,
+        ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         if (serde is IRecordSerde<T> recordSerde)
         {

@@ -1,10 +1,15 @@
 namespace Milena.Client;
 
-/// <summary>The partition that records without a key go to: the same one until a batch is full, so that batches are large, then another.</summary>
+/// <summary>
+/// The partition that records without a key go to: the same one until a batch is full, so that batches are large, then
+/// another.
+/// </summary>
 /// <remarks>Not thread-safe.</remarks>
 internal sealed class StickyPartition
 {
-    /// <summary>A slow producer changes the partition after this many bytes, even though its batches never get full.</summary>
+    /// <summary>
+    /// A slow producer changes the partition after this many bytes, even though its batches never get full.
+    /// </summary>
     private const int SwitchAfterBytes = 16_384;
     private const int MaxPartitionsOnStack = 256;
 
@@ -17,7 +22,9 @@ internal sealed class StickyPartition
     /// <param name="queueOf">The queue of a partition; null if it has none yet.</param>
     public int GetPartitionForRecord(TopicView topic, int recordBytes, Func<int, PartitionQueue?> queueOf)
     {
-        if (_partition < 0 || topic.Find(_partition) is not { Leader: >= 0 } || ShouldSwitchPartition(queueOf(_partition), recordBytes))
+        if (_partition < 0
+            || topic.Find(_partition) is not { Leader: >= 0 }
+            || ShouldSwitchPartition(queueOf(_partition), recordBytes))
         {
             _partition = ChooseWeightedPartition(topic, queueOf);
             _bytes = 0;
@@ -43,7 +50,8 @@ internal sealed class StickyPartition
     }
 
     /// <summary>
-    /// Picks a random partition that has a leader. Partitions with fewer waiting batches are more likely, so a slow broker gets less (KIP-794).
+    /// Picks a random partition that has a leader. Partitions with fewer waiting batches are more likely, so a slow
+    /// broker gets less (KIP-794).
     /// </summary>
     private static int ChooseWeightedPartition(TopicView topic, Func<int, PartitionQueue?> queueOf)
     {

@@ -6,21 +6,31 @@ namespace Milena.Client;
 /// <summary>The batch that a record was added to, and its index there.</summary>
 internal readonly record struct Appended(ProducerBatch Batch, short Index);
 
-/// <summary>Adds a topic's records to their batches in call order, even if some must wait for metadata or buffer space.</summary>
-internal sealed class TopicAccumulator(string topic, ClusterLink cluster, ProducerOptions options, MemoryBudget memory, Sender sender)
+/// <summary>
+/// Adds a topic's records to their batches in call order, even if some must wait for metadata or buffer space.
+/// </summary>
+internal sealed class TopicAccumulator(
+    string topic, ClusterLink cluster, ProducerOptions options, MemoryBudget memory, Sender sender)
 {
     private readonly ConcurrentDictionary<int, PartitionQueue> _queues = new();
     private readonly StickyPartition _sticky = new();
     private readonly Lock _lock = new();
     private Task _lastAppend = Task.CompletedTask;
 
-    /// <summary>When the last successful refresh for an unknown partition began. Only waiting records use it, one after the other.</summary>
+    /// <summary>
+    /// When the last successful refresh for an unknown partition began. Only waiting records use it, one after the
+    /// other.
+    /// </summary>
     private long _refreshedAt = long.MinValue;
 
     public IEnumerable<PartitionQueue> Queues => _queues.Values;
 
-    /// <returns>False when the record has to wait: then pass it to <see cref="AppendAsync(OwnedRecord, CancellationToken)"/>.</returns>
-    /// <exception cref="ClientException">The partition is negative, or the partitioner has chosen one that the topic does not have.</exception>
+    /// <returns>
+    /// False when the record has to wait: then pass it to <see cref="AppendAsync(OwnedRecord, CancellationToken)"/>.
+    /// </returns>
+    /// <exception cref="ClientException">
+    /// The partition is negative, or the partitioner has chosen one that the topic does not have.
+    /// </exception>
     public bool TryAppend(in OutgoingRecord record, out Appended appended)
     {
         ProducerBatch? closed;
@@ -46,7 +56,8 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         return true;
     }
 
-    public Task<Appended> AppendAsync(OwnedRecord record, CancellationToken cancellation) => AppendAsync(Task.FromResult(record), cancellation);
+    public Task<Appended> AppendAsync(OwnedRecord record, CancellationToken cancellation) =>
+        AppendAsync(Task.FromResult(record), cancellation);
 
     /// <param name="record">The record keeps its position in call order, however long this task takes.</param>
     public Task<Appended> AppendAsync(Task<OwnedRecord> record, CancellationToken cancellation)
@@ -56,16 +67,20 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         {
             var appending = AppendAfterAsync(_lastAppend, record, calledAt, cancellation);
             _lastAppend = appending;
-            // Cancellation ends only the caller's wait. The task itself still waits for the earlier calls, which keeps the order.
+            // Cancellation ends only the caller's wait. The task itself still waits for the earlier calls, which keeps
+            // the order.
             return appending.WaitAsync(cancellation);
         }
     }
 
-    /// <summary>Adds records of one key to one batch. They are not ordered with those of other calls that still wait.</summary>
+    /// <summary>
+    /// Adds records of one key to one batch. They are not ordered with those of other calls that still wait.
+    /// </summary>
     /// <returns>The place of the last record.</returns>
     public async Task<Appended> AppendRunAsync(List<OwnedRecord> run, CancellationToken cancellation)
     {
-        var view = await cluster.GetTopicAsync(topic, cancellation, cluster.Options.Time.GetTimestamp()).ConfigureAwait(false);
+        var view =
+            await cluster.GetTopicAsync(topic, cancellation, cluster.Options.Time.GetTimestamp()).ConfigureAwait(false);
         PartitionQueue queue;
         lock (_lock)
         {
@@ -92,9 +107,11 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         cancellation.ThrowIfCancellationRequested();
     }
 
-    private async Task<Appended> AppendAfterAsync(Task previousAppend, Task<OwnedRecord> pendingRecord, long calledAt, CancellationToken cancellation)
+    private async Task<Appended> AppendAfterAsync(
+        Task previousAppend, Task<OwnedRecord> pendingRecord, long calledAt, CancellationToken cancellation)
     {
-        await previousAppend.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        await previousAppend.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         try
         {
             cancellation.ThrowIfCancellationRequested();
@@ -108,7 +125,8 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
             await memory.TakeAsync(record.AsOutgoing().Bytes, cancellation).ConfigureAwait(false);
             if (sender.Completer.IsDropping)
             {
-                // Drop the record now. Otherwise it would hold memory that later records wait for, until the cluster responds.
+                // Drop the record now. Otherwise it would hold memory that later records wait for, until the cluster
+                // responds.
                 memory.Return(record.AsOutgoing().Bytes);
                 throw BatchCompleter.CreateTransactionEndedError();
             }
@@ -124,13 +142,21 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         }
     }
 
-    /// <summary>Refreshes the metadata until the topic has the partition, which may have been added since the last refresh.</summary>
-    /// <param name="calledAt">The timeout counts from here, so the timeouts of records that wait in a row do not add up.</param>
-    /// <exception cref="ClientException">The partition is still unknown after the timeout, or the metadata cannot be refreshed.</exception>
-    private async Task<TopicView> WaitForPartitionAsync(TopicView view, int partition, long calledAt, CancellationToken cancellation)
+    /// <summary>
+    /// Refreshes the metadata until the topic has the partition, which may have been added since the last refresh.
+    /// </summary>
+    /// <param name="calledAt">
+    /// The timeout counts from here, so the timeouts of records that wait in a row do not add up.
+    /// </param>
+    /// <exception cref="ClientException">
+    /// The partition is still unknown after the timeout, or the metadata cannot be refreshed.
+    /// </exception>
+    private async Task<TopicView> WaitForPartitionAsync(
+        TopicView view, int partition, long calledAt, CancellationToken cancellation)
     {
         var time = cluster.Options.Time;
-        bool IsOverdue() => time.GetElapsedTime(calledAt) >= (options.UnknownPartitionTimeout ?? cluster.Options.CallTimeout);
+        bool IsOverdue() =>
+            time.GetElapsedTime(calledAt) >= (options.UnknownPartitionTimeout ?? cluster.Options.CallTimeout);
         if (_refreshedAt > calledAt && IsOverdue())
         {
             // An earlier record has refreshed the metadata since this one was sent.
@@ -165,7 +191,8 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         }
     }
 
-    // Compress on the caller's thread, so that several callers compress in parallel and the sender does not fall behind.
+    // Compress on the caller's thread, so that several callers compress in parallel and the sender does not fall
+    // behind.
     private void CompressClosedBatch(ProducerBatch? closed)
     {
         if (options.Compression != CompressionCodec.None)
@@ -190,7 +217,8 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
             throw;
         }
 
-        var queue = _queues.GetOrAdd(partition, static (partition, accumulator) => accumulator.CreatePartitionQueue(partition), this);
+        var queue = _queues.GetOrAdd(
+            partition, static (partition, accumulator) => accumulator.CreatePartitionQueue(partition), this);
         var appended = queue.Append(record, out closed, out var isNewBatch);
         if (isNewBatch)
         {
@@ -214,7 +242,9 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
     }
 
     private ClientException CreateUnknownPartitionError(TopicView view, int partition) => new(
-        ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has {view.Partitions.Length} partitions, and none with the number {partition}.");
+        ErrorCode.UnknownTopicOrPartition,
+        $"The topic '{topic}' has {view.Partitions.Length} partitions, and none with the number {partition}.");
 
-    private PartitionQueue CreatePartitionQueue(int partition) => new(new TopicPartition(topic, partition), options, cluster.Options.Time);
+    private PartitionQueue CreatePartitionQueue(int partition) =>
+        new(new TopicPartition(topic, partition), options, cluster.Options.Time);
 }

@@ -8,12 +8,12 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// The client's OpenTelemetry data, following the semantic conventions for messaging: <c>AddSource(ClientTelemetry.Name)</c> for traces,
-/// <c>AddMeter(ClientTelemetry.Name)</c> for metrics.
+/// The client's OpenTelemetry data, following the semantic conventions for messaging:
+/// <c>AddSource(ClientTelemetry.Name)</c> for traces, <c>AddMeter(ClientTelemetry.Name)</c> for metrics.
 /// </summary>
 /// <remarks>
-/// The context of a trace travels in the headers <c>traceparent</c> and <c>tracestate</c> of a record (W3C), so that a consumer in any language
-/// can continue the trace.
+/// The context of a trace travels in the headers <c>traceparent</c> and <c>tracestate</c> of a record (W3C), so that a
+/// consumer in any language can continue the trace.
 /// </remarks>
 public static class ClientTelemetry
 {
@@ -32,9 +32,15 @@ public static class ClientTelemetry
     private static readonly ActivitySource Source = new(Name);
     internal static readonly Meter Meter = CreateMeter();
 
-    /// <summary>The buckets of the semantic conventions. The default ones are for milliseconds, so nearly all calls would share the first.</summary>
+    /// <summary>
+    /// The buckets of the semantic conventions. The default ones are for milliseconds, so nearly all calls would share
+    /// the first.
+    /// </summary>
     internal static readonly InstrumentAdvice<double> Seconds =
-        new() { HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10] };
+        new()
+        {
+            HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
+        };
 
     private static readonly Counter<long> Sent =
         Meter.CreateCounter<long>("messaging.client.sent.messages", "{message}", "Records that brokers acknowledged.");
@@ -54,7 +60,8 @@ public static class ClientTelemetry
     internal static bool IsTracing => Activity.Current is not null || Source.HasListeners();
 
     /// <summary>
-    /// Begins an activity for the processing of a record, which continues the trace of the application that sent it. Null when nothing listens.
+    /// Begins an activity for the processing of a record, which continues the trace of the application that sent it.
+    /// Null when nothing listens.
     /// </summary>
     public static Activity? StartProcessing<TKey, TValue>(this ConsumedRecord<TKey, TValue> record)
     {
@@ -63,13 +70,16 @@ public static class ClientTelemetry
             return null;
         }
 
-        var activity = Source.StartActivity($"process {record.Topic}", ActivityKind.Consumer, ExtractTraceContext(record.Headers));
+        var activity = Source.StartActivity(
+            $"process {record.Topic}", ActivityKind.Consumer, ExtractTraceContext(record.Headers));
         activity?.SetTag(SystemTag, Kafka).SetTag(OperationTag, "process").SetTag(DestinationTag, record.Topic)
             .SetTag(PartitionTag, record.Partition).SetTag("messaging.kafka.offset", record.Offset);
         return activity;
     }
 
-    /// <summary>Begins one activity for the records of a batch. It has no parent, and links to the trace of each record.</summary>
+    /// <summary>
+    /// Begins one activity for the records of a batch. It has no parent, and links to the trace of each record.
+    /// </summary>
     internal static Activity? StartProcessing<TKey, TValue>(IReadOnlyList<ConsumedRecord<TKey, TValue>> records)
     {
         if (!Source.HasListeners())
@@ -97,10 +107,13 @@ public static class ClientTelemetry
         new() { { SystemTag, Kafka }, { OperationTag, "process" }, { GroupTag, group }, { DestinationTag, topic } };
 
     internal static Activity? StartSending(string topic) =>
-        Source.StartActivity($"send {topic}", ActivityKind.Producer)?.SetTag(SystemTag, Kafka).SetTag(OperationTag, "send").SetTag(DestinationTag, topic);
+        Source.StartActivity($"send {topic}", ActivityKind.Producer)?.SetTag(SystemTag, Kafka)
+            .SetTag(OperationTag, "send")
+            .SetTag(DestinationTag, topic);
 
     /// <summary>The headers with the context of the current trace, unless the application has put one there.</summary>
-    internal static IReadOnlyList<KeyValuePair<string, byte[]?>>? WithTrace(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+    internal static IReadOnlyList<KeyValuePair<string, byte[]?>>? WithTrace(
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         if (Activity.Current is not { } current || headers?.Any(header => header.Key == "traceparent") == true)
         {
@@ -109,7 +122,8 @@ public static class ClientTelemetry
 
         var tracedHeaders = new List<KeyValuePair<string, byte[]?>>(headers ?? []);
         DistributedContextPropagator.Current.Inject(current, tracedHeaders,
-            static (headers, name, value) => ((List<KeyValuePair<string, byte[]?>>)headers!).Add(new(name, Encoding.UTF8.GetBytes(value))));
+            static (headers, name, value) =>
+                ((List<KeyValuePair<string, byte[]?>>)headers!).Add(new(name, Encoding.UTF8.GetBytes(value))));
         return tracedHeaders;
     }
 
@@ -117,20 +131,34 @@ public static class ClientTelemetry
     {
         if (Sent.Enabled || Duration.Enabled)
         {
-            var tags = new TagList { { SystemTag, Kafka }, { OperationTag, "send" }, { DestinationTag, partition.Topic } };
+            var tags = new TagList
+            {
+                { SystemTag, Kafka },
+                { OperationTag, "send" },
+                { DestinationTag, partition.Topic },
+            };
             Sent.Add(records, tags);
             Duration.Record(took.TotalSeconds, tags);
         }
     }
 
     internal static void RecordFailed(TopicPartition partition, int records, ErrorCode code) =>
-        Failed.Add(records, new TagList { { SystemTag, Kafka }, { DestinationTag, partition.Topic }, { "error.type", code.ToString() } });
+        Failed.Add(
+            records,
+            new TagList
+            {
+                { SystemTag, Kafka },
+                { DestinationTag, partition.Topic },
+                { "error.type", code.ToString() },
+            });
 
     internal static void CountRetried(TopicPartition partition, int records) =>
         Retried.Add(records, new TagList { { SystemTag, Kafka }, { DestinationTag, partition.Topic } });
 
     internal static void RecordConsumed(TopicPartition partition, long records) =>
-        Consumed.Add(records, new TagList { { SystemTag, Kafka }, { OperationTag, "poll" }, { DestinationTag, partition.Topic } });
+        Consumed.Add(
+            records,
+            new TagList { { SystemTag, Kafka }, { OperationTag, "poll" }, { DestinationTag, partition.Topic } });
 
     /// <param name="error">Null if the commit has succeeded.</param>
     internal static void RecordCommit(string group, TimeSpan took, Exception? error)
@@ -138,7 +166,9 @@ public static class ClientTelemetry
         var tags = new TagList { { SystemTag, Kafka }, { OperationTag, "commit" }, { GroupTag, group } };
         if (error is not null)
         {
-            var errorType = error is ClientException clientError ? clientError.Code.ToString() : error.GetType().FullName;
+            var errorType = error is ClientException clientError
+                ? clientError.Code.ToString()
+                : error.GetType().FullName;
             tags.Add("error.type", errorType);
         }
 
@@ -147,13 +177,17 @@ public static class ClientTelemetry
 
     /// <summary>Reports the lag of a consumer for as long as its fetcher has partitions.</summary>
     internal static void TrackConsumerLag(Fetcher fetcher, string clientId, string? group) =>
-        Consumers.Add(fetcher, [new(SystemTag, Kafka), new("messaging.client.id", clientId), new(GroupTag, group ?? "")]);
+        Consumers.Add(
+            fetcher, [new(SystemTag, Kafka), new("messaging.client.id", clientId), new(GroupTag, group ?? "")]);
 
     private static Meter CreateMeter()
     {
         var meter = new Meter(Name);
         meter.CreateObservableGauge(
-            "milena.client.consumer.lag", ObserveConsumerLags, "{message}", "Offsets between a consumer's next record and the partition's end at the last fetch.");
+            "milena.client.consumer.lag",
+            ObserveConsumerLags,
+            "{message}",
+            "Offsets between a consumer's next record and the partition's end at the last fetch.");
         return meter;
     }
 
@@ -167,7 +201,8 @@ public static class ClientTelemetry
                 {
                     var topic = position.Partition.Topic;
                     var index = position.Partition.Partition.ToString(CultureInfo.InvariantCulture);
-                    KeyValuePair<string, object?>[] partitionTags = [.. tags, new(DestinationTag, topic), new(PartitionTag, index)];
+                    KeyValuePair<string, object?>[] partitionTags =
+                        [.. tags, new(DestinationTag, topic), new(PartitionTag, index)];
                     yield return new Measurement<long>(lag, partitionTags);
                 }
             }

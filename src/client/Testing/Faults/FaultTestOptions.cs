@@ -2,16 +2,22 @@ using Milena.Client;
 
 namespace Milena.Testing;
 
-/// <summary>What a fault test does to an application or its cluster. Each fault is repaired before the next one.</summary>
+/// <summary>
+/// What a fault test does to an application or its cluster. Each fault is repaired before the next one.
+/// </summary>
 public enum Fault
 {
     /// <summary>An instance of the application is killed, and started again.</summary>
     InstanceKilled,
 
-    /// <summary>The next instance that commits is killed before the request leaves, so the group gets the same records again.</summary>
+    /// <summary>
+    /// The next instance that commits is killed before the request leaves, so the group gets the same records again.
+    /// </summary>
     KilledBeforeCommit,
 
-    /// <summary>The next instance that commits is killed when the broker has taken the commit, before the response arrives.</summary>
+    /// <summary>
+    /// The next instance that commits is killed when the broker has taken the commit, before the response arrives.
+    /// </summary>
     KilledAfterCommit,
 
     /// <summary>An instance reaches no broker until it has lost its place in its groups. It keeps running.</summary>
@@ -20,10 +26,16 @@ public enum Fault
     /// <summary>A node is killed, and started again with its data.</summary>
     NodeKilled,
 
-    /// <summary>A node reaches no other node until they have given it up. Clients still reach it. Left out with fewer than three nodes.</summary>
+    /// <summary>
+    /// A node reaches no other node until they have given it up. Clients still reach it. Left out with fewer than three
+    /// nodes.
+    /// </summary>
     NodeCutOff,
 
-    /// <summary>The brokers' clock, and the timestamps of new records, jump 1 to 30 minutes ahead. The sessions of all members expire.</summary>
+    /// <summary>
+    /// The brokers' clock, and the timestamps of new records, jump 1 to 30 minutes ahead. The sessions of all members
+    /// expire.
+    /// </summary>
     ClockJump,
 }
 
@@ -31,30 +43,38 @@ public enum Fault
 public sealed record FaultTestOptions
 {
     /// <summary>
-    /// Sends the input with the given number, counted from 0, and completes when it is acknowledged. It is called about every 20 ms during the
-    /// faults. The client waits through all faults and writes each record once. An exception fails the test.
+    /// Sends the input with the given number, counted from 0, and completes when it is acknowledged. It is called about
+    /// every 20 ms during the faults. The client waits through all faults and writes each record once. An exception
+    /// fails the test.
     /// </summary>
     public required Func<MilenaClient, int, CancellationToken, Task> Send { get; init; }
 
     /// <summary>
-    /// Runs one instance of the application with the given client, until the token is cancelled. The token means that the process is dead: the client
-    /// reaches no broker any more, and the code should have no further effect. An instance that ends by itself or throws is started again.
+    /// Runs one instance of the application with the given client, until the token is cancelled. The token means that
+    /// the process is dead: the client reaches no broker any more, and the code should have no further effect. An
+    /// instance that ends by itself or throws is started again.
     /// </summary>
     public required Func<MilenaClient, CancellationToken, Task> Run { get; init; }
 
     /// <summary>
-    /// Gets a client and the number of inputs that were sent, and throws unless the application's results are right. It is called after the last
-    /// fault, while the instances run, again and again until it returns or <see cref="CheckTimeout"/> is over. The token is cancelled then.
+    /// Gets a client and the number of inputs that were sent, and throws unless the application's results are right. It
+    /// is called after the last fault, while the instances run, again and again until it returns or
+    /// <see cref="CheckTimeout"/> is over. The token is cancelled then.
     /// </summary>
     public required Func<MilenaClient, int, CancellationToken, Task> Check { get; init; }
 
-    /// <summary>Chooses the order of the faults, their victims and their lengths, but not the timing of threads. Null for a new seed.</summary>
+    /// <summary>
+    /// Chooses the order of the faults, their victims and their lengths, but not the timing of threads. Null for a new
+    /// seed.
+    /// </summary>
     public int? Seed { get; init; }
 
     /// <summary>The cluster and its topics; by default three nodes.</summary>
     public TestBrokerOptions Broker { get; init; } = new() { Nodes = 3 };
 
-    /// <summary>The options of all clients that the test hands out, such as their serdes and logs. The test sets their clock.</summary>
+    /// <summary>
+    /// The options of all clients that the test hands out, such as their serdes and logs. The test sets their clock.
+    /// </summary>
     public ClientOptions Client { get; init; } = new();
 
     /// <summary>How many instances of the application run side by side; 1 or more.</summary>
@@ -66,18 +86,25 @@ public sealed record FaultTestOptions
     /// <summary>How often each of <see cref="Faults"/> comes; 1 or more.</summary>
     public int Rounds { get; init; } = 1;
 
-    /// <summary>How long the application may take after the last fault until <see cref="Check"/> passes; more than zero.</summary>
+    /// <summary>
+    /// How long the application may take after the last fault until <see cref="Check"/> passes; more than zero.
+    /// </summary>
     public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Gets the seed, and a line for each fault and each instance that fails, such as a test's <c>output.WriteLine</c>.</summary>
+    /// <summary>
+    /// Gets the seed, and a line for each fault and each instance that fails, such as a test's <c>output.WriteLine</c>.
+    /// </summary>
     public Action<string>? Log { get; init; }
 }
 
-/// <summary>A fault test has failed. The message has the seed and the faults, and the inner exception has the reason.</summary>
+/// <summary>
+/// A fault test has failed. The message has the seed and the faults, and the inner exception has the reason.
+/// </summary>
 public sealed class FaultTestException : Exception
 {
     internal FaultTestException(int seed, IEnumerable<string> events, Exception reason)
-        : base($"Seed = {seed} has broken the application: {reason.Message}\n{string.Join('\n', events)}", reason) => Seed = seed;
+        : base($"Seed = {seed} has broken the application: {reason.Message}\n{string.Join('\n', events)}", reason) =>
+            Seed = seed;
 
     /// <summary>As <see cref="FaultTestOptions.Seed"/>, it plans the same faults again.</summary>
     public int Seed { get; }

@@ -4,8 +4,9 @@ namespace Milena.Testing;
 
 /// <summary>One instance of an application from its start to its death.</summary>
 /// <remarks>
-/// Threads cannot be killed. So a kill first cuts the link, which keeps the instance from committing and from leaving its groups, and then cancels
-/// its token. The timers of its client then race ahead, so that what it still tries on its way out fails at once.
+/// Threads cannot be killed. So a kill first cuts the link, which keeps the instance from committing and from leaving
+/// its groups, and then cancels its token. The timers of its client then race ahead, so that what it still tries on its
+/// way out fails at once.
 /// </remarks>
 internal sealed class InstanceLifecycle
 {
@@ -63,7 +64,8 @@ internal sealed class InstanceLifecycle
             timers.Advance(ClockStep);
             if (TimeProvider.System.GetElapsedTime(startedAt) > MilenaFaultTest.Timeout)
             {
-                throw new TimeoutException($"Run has not ended within {MilenaFaultTest.Timeout} after its token was cancelled.");
+                throw new TimeoutException(
+                    $"Run has not ended within {MilenaFaultTest.Timeout} after its token was cancelled.");
             }
         }
 
@@ -73,7 +75,8 @@ internal sealed class InstanceLifecycle
         async Task EndAsync()
         {
             // A dead process throws nothing, so errors on the way out do not count.
-            await Task.WhenAll(killSignal.CancelAsync(), running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(killSignal.CancelAsync(), running)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await client.DisposeAsync().ConfigureAwait(false);
         }
     }
@@ -89,7 +92,9 @@ internal sealed class InstanceLifecycle
     }
 }
 
-/// <summary>Takes the date from one clock and timers from another, as on a machine whose date is set while its programs run.</summary>
+/// <summary>
+/// Takes the date from one clock and timers from another, as on a machine whose date is set while its programs run.
+/// </summary>
 internal sealed class SplitClock(TimeProvider date, TimeProvider timers) : TimeProvider
 {
     public override long TimestampFrequency => timers.TimestampFrequency;

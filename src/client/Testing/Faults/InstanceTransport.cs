@@ -4,17 +4,24 @@ using Milena.Wire;
 
 namespace Milena.Testing;
 
-/// <summary>The network of one life of an instance. It can be cut, and reports the instance's fetches and commits.</summary>
+/// <summary>
+/// The network of one life of an instance. It can be cut, and reports the instance's fetches and commits.
+/// </summary>
 /// <param name="link">While it is cut, no request leaves and no response arrives.</param>
-/// <param name="atCommit">Is called before a commit leaves, and again when the broker has taken it. It may cut the link.</param>
-internal sealed class InstanceTransport(ITransport transport, NodeLink link, Action<Fault> atCommit, Action gotRecords) : ITransport
+/// <param name="atCommit">
+/// Is called before a commit leaves, and again when the broker has taken it. It may cut the link.
+/// </param>
+internal sealed class InstanceTransport(ITransport transport, NodeLink link, Action<Fault> atCommit, Action gotRecords)
+    : ITransport
 {
     public bool RespondsInOrder => transport.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         ThrowIfCut();
-        return new Connection(this, await transport.ConnectAsync(host, port, clientId, timeout, cancellation).ConfigureAwait(false));
+        return new Connection(
+            this, await transport.ConnectAsync(host, port, clientId, timeout, cancellation).ConfigureAwait(false));
     }
 
     public ValueTask DisposeAsync() => transport.DisposeAsync();
@@ -74,7 +81,8 @@ internal sealed class InstanceTransport(ITransport transport, NodeLink link, Act
 
         public short VersionOf(ApiKey key) => connection.VersionOf(key);
 
-        public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             owner.OnSendingRequest(request);

@@ -2,7 +2,9 @@ using Milena.Platform;
 
 namespace Milena.Testing;
 
-/// <summary>Keeps the instances of an application running, as an orchestrator does, and kills them on request.</summary>
+/// <summary>
+/// Keeps the instances of an application running, as an orchestrator does, and kills them on request.
+/// </summary>
 internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions options, Action<string> note)
 {
     /// <summary>Longer than the default sessions of groups, and the default timeout of transactions.</summary>
@@ -13,7 +15,8 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
     /// <summary>Twice the default interval of a consumer's commits.</summary>
     private static readonly TimeSpan CommitWithin = TimeSpan.FromSeconds(10);
 
-    private readonly InstanceLifecycle[] _lifecycles = [.. Enumerable.Range(0, options.Instances).Select(_ => new InstanceLifecycle())];
+    private readonly InstanceLifecycle[] _lifecycles =
+        [.. Enumerable.Range(0, options.Instances).Select(_ => new InstanceLifecycle())];
     private Trap? _trap;
     private long _fetches;
     private long _restarts;
@@ -28,15 +31,19 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
     public InstanceLifecycle this[int number] => Volatile.Read(ref _lifecycles[number - 1]);
 
     /// <returns>Completes when all instances have ended after <paramref name="stopping"/>.</returns>
-    public Task RunAsync(Action<Exception> fail, CancellationToken stopping) => Task.WhenAll(Enumerable.Range(1, _lifecycles.Length)
-        .Select(number => SupervisedLoop.Ends(fail).Start(() => KeepRunningAsync(number, stopping), stopping)));
+    public Task RunAsync(Action<Exception> fail, CancellationToken stopping) =>
+        Task.WhenAll(Enumerable.Range(1, _lifecycles.Length)
+            .Select(number => SupervisedLoop.Ends(fail).Start(() => KeepRunningAsync(number, stopping), stopping)));
 
-    /// <summary>Kills the first instance that comes to a point of a commit, or the given one if none does in time.</summary>
+    /// <summary>
+    /// Kills the first instance that comes to a point of a commit, or the given one if none does in time.
+    /// </summary>
     public async Task KillAtAsync(Fault point, int otherwise, CancellationToken cancellation)
     {
         var trap = new Trap(point, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         Volatile.Write(ref _trap, trap);
-        await trap.Sprung.Task.WaitAsync(CommitWithin, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await trap.Sprung.Task.WaitAsync(CommitWithin, cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (Interlocked.Exchange(ref _trap, null) is not null)
         {
             note($"  No instance has committed within {CommitWithin.TotalSeconds} s, so instance {otherwise} is killed now.");

@@ -4,7 +4,10 @@ using Milena.Platform;
 
 namespace Milena.Testing;
 
-/// <summary>Runs an application's consumers and streams through kills, cuts of the network and jumps of the clock, planned by a seed.</summary>
+/// <summary>
+/// Runs an application's consumers and streams through kills, cuts of the network and jumps of the clock, planned by a
+/// seed.
+/// </summary>
 public sealed class MilenaFaultTest
 {
     /// <summary>How long the cluster and the application may take to recover from one fault.</summary>
@@ -29,11 +32,18 @@ public sealed class MilenaFaultTest
         _instances = new Instances(broker, options, LogEvent);
     }
 
-    /// <summary>Starts a cluster, the application and its input, inflicts the faults in turn, checks the results, and ends it all.</summary>
+    /// <summary>
+    /// Starts a cluster, the application and its input, inflicts the faults in turn, checks the results, and ends it
+    /// all.
+    /// </summary>
     /// <param name="options">The application, its input and its check.</param>
     /// <param name="cancellation">Ends the test.</param>
-    /// <exception cref="FaultTestException">The check fails, sending fails, or nothing reads records within 3 minutes after a fault.</exception>
-    /// <exception cref="ArgumentException">An option is out of its range, or the cluster cannot start with its options.</exception>
+    /// <exception cref="FaultTestException">
+    /// The check fails, sending fails, or nothing reads records within 3 minutes after a fault.
+    /// </exception>
+    /// <exception cref="ArgumentException">
+    /// An option is out of its range, or the cluster cannot start with its options.
+    /// </exception>
     /// <exception cref="OperationCanceledException">The test was cancelled.</exception>
     public static async Task RunAsync(FaultTestOptions options, CancellationToken cancellation = default)
     {
@@ -44,7 +54,8 @@ public sealed class MilenaFaultTest
         options.Log?.Invoke($"Seed = {seed}");
         await using var broker = await MilenaTestBroker.StartAsync(options.Broker, cancellation).ConfigureAwait(false);
         var test = new MilenaFaultTest(broker, options);
-        if (await test.FindFailureAsync(PlannedFault.CreatePlan(options, seed), cancellation).ConfigureAwait(false) is { } failure)
+        if (await test.FindFailureAsync(PlannedFault.CreatePlan(options, seed), cancellation).ConfigureAwait(false)
+            is { } failure)
         {
             cancellation.ThrowIfCancellationRequested();
             throw new FaultTestException(seed, test._events, failure);
@@ -74,7 +85,8 @@ public sealed class MilenaFaultTest
                 await Task.Delay(fault.Peace, ending.Token).ConfigureAwait(false);
                 LogEvent($"Input {Volatile.Read(ref _sentCount)}: {fault}");
                 await InjectFaultAsync(fault, ending.Token).ConfigureAwait(false);
-                await WaitUntilAsync(() => _broker.IsWhole, "all replicas are in sync again", ending.Token).ConfigureAwait(false);
+                await WaitUntilAsync(() => _broker.IsWhole, "all replicas are in sync again", ending.Token)
+                    .ConfigureAwait(false);
             }
 
             await WaitUntilReadingAsync(ending.Token).ConfigureAwait(false);
@@ -120,11 +132,13 @@ public sealed class MilenaFaultTest
         {
             case Fault.InstanceKilled:
                 instance.Kill();
-                await WaitUntilAsync(() => _instances[fault.Instance] != instance, "the instance starts again", ending).ConfigureAwait(false);
+                await WaitUntilAsync(() => _instances[fault.Instance] != instance, "the instance starts again", ending)
+                    .ConfigureAwait(false);
                 break;
             case Fault.KilledBeforeCommit or Fault.KilledAfterCommit:
                 await _instances.KillAtAsync(fault.Kind, fault.Instance, ending).ConfigureAwait(false);
-                await WaitUntilAsync(() => _instances.Restarts > restarts, "the instance starts again", ending).ConfigureAwait(false);
+                await WaitUntilAsync(() => _instances.Restarts > restarts, "the instance starts again", ending)
+                    .ConfigureAwait(false);
                 break;
             case Fault.InstanceCutOff:
                 instance.CutOff();
@@ -139,7 +153,8 @@ public sealed class MilenaFaultTest
                 break;
             case Fault.NodeCutOff:
                 _broker.CutOff(fault.Node);
-                await WaitUntilAsync(() => _broker.IsGivenUp(fault.Node), "the other nodes give the node up", ending).ConfigureAwait(false);
+                await WaitUntilAsync(() => _broker.IsGivenUp(fault.Node), "the other nodes give the node up", ending)
+                    .ConfigureAwait(false);
                 await Task.Delay(fault.Length, ending).ConfigureAwait(false);
                 _broker.Heal(fault.Node);
                 break;
@@ -175,14 +190,16 @@ public sealed class MilenaFaultTest
         }
         while (!timeout.IsCancellationRequested);
 
-        throw lastError ?? new TimeoutException($"Check has not returned within the CheckTimeout of {_options.CheckTimeout}.");
+        throw lastError
+            ?? new TimeoutException($"Check has not returned within the CheckTimeout of {_options.CheckTimeout}.");
     }
 
     /// <summary>A fault that comes while the application still recovers would find nothing in progress.</summary>
     private Task WaitUntilReadingAsync(CancellationToken ending)
     {
         var before = _instances.Fetches;
-        return WaitUntilAsync(() => _instances.Fetches > before, "an instance reads records with the client that Run has got", ending);
+        return WaitUntilAsync(
+            () => _instances.Fetches > before, "an instance reads records with the client that Run has got", ending);
     }
 
     private static async Task WaitUntilAsync(Func<bool> condition, string description, CancellationToken ending)

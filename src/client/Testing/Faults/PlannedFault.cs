@@ -4,7 +4,9 @@ namespace Milena.Testing;
 /// <param name="Peace">How long the application works undisturbed before the fault.</param>
 internal sealed record PlannedFault(Fault Kind, int Instance, int Node, TimeSpan Peace, TimeSpan Length, TimeSpan Jump)
 {
-    /// <summary>Draws all faults before the first one runs, so that nothing that happens in a run changes what the seed gives.</summary>
+    /// <summary>
+    /// Draws all faults before the first one runs, so that nothing that happens in a run changes what the seed gives.
+    /// </summary>
     public static List<PlannedFault> CreatePlan(FaultTestOptions options, int seed)
     {
         var random = new Random(seed);
@@ -34,7 +36,8 @@ internal sealed record PlannedFault(Fault Kind, int Instance, int Node, TimeSpan
         Fault.KilledAfterCommit => "An instance is killed after its next commit.",
         Fault.InstanceCutOff => $"Instance {Instance} is cut off from the brokers for {Length.TotalMilliseconds} ms, and its sessions expire.",
         Fault.NodeKilled => $"Node {Node} is killed, and started after {Length.TotalMilliseconds} ms.",
-        Fault.NodeCutOff => $"Node {Node} is cut off from the others until {Length.TotalMilliseconds} ms after they have given it up.",
+        Fault.NodeCutOff =>
+            $"Node {Node} is cut off from the others until {Length.TotalMilliseconds} ms after they have given it up.",
         _ => $"The clock jumps {Jump.TotalMinutes} min ahead.",
     };
 }

@@ -6,7 +6,9 @@ using Akka.Remote.Transport;
 
 namespace Milena.Testing;
 
-/// <summary>Wraps Akka's TCP transport so that a node can be cut off. Its connections are then closed, and new ones are refused.</summary>
+/// <summary>
+/// Wraps Akka's TCP transport so that a node can be cut off. Its connections are then closed, and new ones are refused.
+/// </summary>
 /// <remarks>Akka makes it by name, from the node's settings (<see cref="SettingsFor"/>).</remarks>
 internal sealed class AkkaLink : Transport
 {
@@ -43,7 +45,11 @@ internal sealed class AkkaLink : Transport
     internal static IEnumerable<string> SettingsFor(string name, NodeLink link)
     {
         Links[name] = link;
-        return [$"{Section}.transport-class={typeof(AkkaLink).FullName}, {typeof(AkkaLink).Assembly.GetName().Name}", $"{Section}.{LinkKey}={name}"];
+        return
+        [
+            $"{Section}.transport-class={typeof(AkkaLink).FullName}, {typeof(AkkaLink).Assembly.GetName().Name}",
+            $"{Section}.{LinkKey}={name}",
+        ];
     }
 
     /// <summary>Removes the link of a node that will not start again.</summary>
@@ -54,7 +60,9 @@ internal sealed class AkkaLink : Transport
     {
         var (address, inner) = await _inner.Listen();
         var listener = new TaskCompletionSource<IAssociationEventListener>();
-        _ = listener.Task.ContinueWith(known => inner.TrySetResult(new Listener(this, known.Result)), TaskContinuationOptions.OnlyOnRanToCompletion);
+        _ = listener.Task.ContinueWith(
+            known => inner.TrySetResult(new Listener(this, known.Result)),
+            TaskContinuationOptions.OnlyOnRanToCompletion);
         return (address, listener);
     }
 

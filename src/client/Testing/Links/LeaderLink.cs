@@ -5,13 +5,14 @@ using Milena.Replication;
 namespace Milena.Testing;
 
 /// <summary>
-/// Wraps a node's replication connections. While the node or the leader is cut off, requests and responses wait until the network is healed, as
-/// with TCP retransmission.
+/// Wraps a node's replication connections. While the node or the leader is cut off, requests and responses wait until
+/// the network is healed, as with TCP retransmission.
 /// </summary>
 /// <param name="linkOf">The link of the node with that id.</param>
 internal sealed class LeaderLink(ILeaderConnector inner, int follower, Func<int, NodeLink> linkOf) : ILeaderConnector
 {
-    public async Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<ILeaderConnection> ConnectAsync(
+        int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
     {
         await WaitUntilReachableAsync(leader, timeout, cancellation);
         return new Connection(this, leader, await inner.ConnectAsync(leader, endPoint, timeout, cancellation));
@@ -34,7 +35,8 @@ internal sealed class LeaderLink(ILeaderConnector inner, int follower, Func<int,
     {
         public short VersionOf(ApiKey key) => inner.VersionOf(key);
 
-        public async Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<TResponse> RequestAsync<TResponse>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
             await link.WaitUntilReachableAsync(leader, timeout, cancellation);

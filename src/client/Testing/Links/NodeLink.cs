@@ -1,6 +1,8 @@
 namespace Milena.Testing;
 
-/// <summary>Whether a node is cut off from the other nodes, or an instance of an application from the brokers.</summary>
+/// <summary>
+/// Whether a node is cut off from the other nodes, or an instance of an application from the brokers.
+/// </summary>
 internal sealed class NodeLink
 {
     private readonly Lock _lock = new();

@@ -3,7 +3,9 @@ using Milena.Protocol;
 
 namespace Milena.Testing;
 
-/// <summary>Wraps a node's metadata quorum connections. While the node is cut off, their messages are lost without an error.</summary>
+/// <summary>
+/// Wraps a node's metadata quorum connections. While the node is cut off, their messages are lost without an error.
+/// </summary>
 internal sealed class QuorumLink(IQuorumTransport inner, NodeLink link) : IQuorumTransport
 {
     private readonly CancellationTokenSource _stopping = new();

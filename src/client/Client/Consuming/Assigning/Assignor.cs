@@ -2,16 +2,19 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Assigns the partitions of a group's topics to its members. The group leader runs it for all members.</summary>
+/// <summary>
+/// Assigns the partitions of a group's topics to its members. The group leader runs it for all members.
+/// </summary>
 /// <remarks>
-/// The four built-in assignors use the wire formats of Java's and librdkafka's, so any of these clients may be the leader. A custom assignor
-/// works if all members of the group offer it. An assignor has no state: all it needs to know about a member is in the member's subscription.
+/// The four built-in assignors use the wire formats of Java's and librdkafka's, so any of these clients may be the
+/// leader. A custom assignor works if all members of the group offer it. An assignor has no state: all it needs to know
+/// about a member is in the member's subscription.
 /// </remarks>
 public abstract class Assignor
 {
     /// <summary>
-    /// Gives each member a contiguous range of each topic's partitions. Partitions with the same number in equally sized topics
-    /// go to the same member.
+    /// Gives each member a contiguous range of each topic's partitions. Partitions with the same number in equally
+    /// sized topics go to the same member.
     /// </summary>
     public static Assignor Range { get; } = new RangeAssignor();
 
@@ -19,8 +22,8 @@ public abstract class Assignor
     public static Assignor RoundRobin { get; } = new RoundRobinAssignor();
 
     /// <summary>
-    /// Balances as evenly as possible, then prefers members in a replica's rack, then moves as few partitions as possible. All members stop reading
-    /// during a rebalance.
+    /// Balances as evenly as possible, then prefers members in a replica's rack, then moves as few partitions as
+    /// possible. All members stop reading during a rebalance.
     /// </summary>
     public static Assignor Sticky { get; } = new StickyAssignor();
 
@@ -31,8 +34,8 @@ public abstract class Assignor
     public abstract string Name { get; }
 
     /// <summary>
-    /// Whether members keep their partitions during a rebalance. A partition that moves is then unassigned for one round before
-    /// its new owner gets it.
+    /// Whether members keep their partitions during a rebalance. A partition that moves is then unassigned for one
+    /// round before its new owner gets it.
     /// </summary>
     public virtual bool IsCooperative => false;
 
@@ -48,14 +51,19 @@ public abstract class Assignor
     public abstract Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics);
 
-    /// <summary>Does the I/O that must precede the synchronous <see cref="Assign"/>. The group leader calls it with the same topics.</summary>
+    /// <summary>
+    /// Does the I/O that must precede the synchronous <see cref="Assign"/>. The group leader calls it with the same
+    /// topics.
+    /// </summary>
     internal virtual Task PrepareAsync(IReadOnlyDictionary<string, AssignableTopic> topics) => Task.CompletedTask;
 
     /// <summary>
-    /// Sorts static members first, by instance id so that a restart does not change the order, and then the other members by member id.
+    /// Sorts static members first, by instance id so that a restart does not change the order, and then the other
+    /// members by member id.
     /// </summary>
     private protected static IEnumerable<MemberSubscription> SortMembers(IEnumerable<MemberSubscription> members) =>
-        members.OrderBy(member => member.InstanceId is null).ThenBy(member => member.InstanceId ?? member.MemberId, StringComparer.Ordinal);
+        members.OrderBy(member => member.InstanceId is null)
+            .ThenBy(member => member.InstanceId ?? member.MemberId, StringComparer.Ordinal);
 }
 
 /// <summary>The subscription that a member sends to the group leader.</summary>

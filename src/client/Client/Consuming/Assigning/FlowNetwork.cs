@@ -1,6 +1,8 @@
 namespace Milena.Client;
 
-/// <summary>A directed graph with capacities and costs, in which <see cref="Solve"/> finds the cheapest of the maximum flows.</summary>
+/// <summary>
+/// A directed graph with capacities and costs, in which <see cref="Solve"/> finds the cheapest of the maximum flows.
+/// </summary>
 /// <remarks>
 /// The primal-dual method: Dijkstra's search updates the node potentials, and blocking flows then saturate all
 /// cheapest paths at once. So the number of searches depends on the number of different path costs, not on the size
@@ -42,7 +44,10 @@ internal sealed class FlowNetwork
 
     public int GetFlow(int edge) => _residualCapacity[edge ^ 1];
 
-    /// <summary>Whether the source could send more to this node than the solution does: the source's side of the smallest minimum cut.</summary>
+    /// <summary>
+    /// Whether the source could send more to this node than the solution does: the source's side of the smallest
+    /// minimum cut.
+    /// </summary>
     public bool IsBeforeBottleneck(int node) => _distance[node] != Unreached;
 
     public void Solve()
@@ -63,7 +68,9 @@ internal sealed class FlowNetwork
         }
     }
 
-    /// <summary>The potentials keep this non-negative for edges with residual capacity. It is zero on all cheapest paths.</summary>
+    /// <summary>
+    /// The potentials keep this non-negative for edges with residual capacity. It is zero on all cheapest paths.
+    /// </summary>
     private long GetReducedCost(int edge) => _cost[edge] + _potential[_target[edge ^ 1]] - _potential[_target[edge]];
 
     private bool IsAdmissible(int edge) => _residualCapacity[edge] > 0 && GetReducedCost(edge) == 0;
@@ -116,7 +123,9 @@ internal sealed class FlowNetwork
         return depths;
     }
 
-    /// <summary>Saturates all paths of the level graph. Iterative, because a path may be too long for recursion.</summary>
+    /// <summary>
+    /// Saturates all paths of the level graph. Iterative, because a path may be too long for recursion.
+    /// </summary>
     private void PushBlockingFlow(int[] depths)
     {
         var nextEdgeIndex = new int[_edgesFrom.Count];

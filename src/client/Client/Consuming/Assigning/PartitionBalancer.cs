@@ -3,15 +3,18 @@ namespace Milena.Client;
 /// <summary>One partition, or several with the same number that must go to one member.</summary>
 /// <param name="Owner">The index of the member that should keep it; -1 for none.</param>
 /// <param name="ReplicaRacks">For each of its partitions, the racks that hold a replica.</param>
-internal readonly record struct AssignmentUnit(string Topic, int Owner, IReadOnlyList<IReadOnlySet<string>> ReplicaRacks);
+internal readonly record struct AssignmentUnit(
+    string Topic, int Owner, IReadOnlyList<IReadOnlySet<string>> ReplicaRacks);
 
 /// <summary>
-/// Finds the best assignment by three goals, in this order: the most even partition counts that the subscriptions allow (KIP-54), the fewest
-/// partitions that are read from another rack (KIP-881), and the fewest partitions that leave their owner.
+/// Finds the best assignment by three goals, in this order: the most even partition counts that the subscriptions allow
+/// (KIP-54), the fewest partitions that are read from another rack (KIP-881), and the fewest partitions that leave
+/// their owner.
 /// </summary>
 /// <remarks>
-/// Members with the same topics and rack form a cohort, and units with the same subscribers and racks form a pool. The flow networks have an edge
-/// for each pool and cohort, not for each partition and member, so a usual group needs time in proportion to its members plus its partitions.
+/// Members with the same topics and rack form a cohort, and units with the same subscribers and racks form a pool. The
+/// flow networks have an edge for each pool and cohort, not for each partition and member, so a usual group needs time
+/// in proportion to its members plus its partitions.
 /// </remarks>
 internal sealed class PartitionBalancer
 {
@@ -26,11 +29,14 @@ internal sealed class PartitionBalancer
         _assignees = new int[units.Count];
     }
 
-    /// <param name="units">Each needs a subscriber. Neighbours in this list go to different members where the goals leave a choice.</param>
+    /// <param name="units">
+    /// Each needs a subscriber. Neighbours in this list go to different members where the goals leave a choice.
+    /// </param>
     /// <returns>For each unit, the index of its member.</returns>
     public static int[] Balance(IReadOnlyList<MemberSubscription> members, IReadOnlyList<AssignmentUnit> units)
     {
-        // A member in a rack without replicas is equally far from all partitions, so it counts as a member without a rack.
+        // A member in a rack without replicas is equally far from all partitions, so it counts as a member without a
+        // rack.
         var memberRacks = members.Select(member => member.Rack).OfType<string>();
         var replicaRacks = units.SelectMany(unit => unit.ReplicaRacks).SelectMany(replicas => replicas);
         var racks = replicaRacks.Intersect(memberRacks).Where(rack => rack.Length > 0).ToList();
@@ -61,12 +67,17 @@ internal sealed class PartitionBalancer
 
     private List<Cohort> GroupMembersIntoCohorts(IReadOnlyList<MemberSubscription> members, List<string> racks)
     {
-        var topicNumbers = _units.Select(unit => unit.Topic).Distinct().Index().ToDictionary(topic => topic.Item, topic => topic.Index);
+        var topicNumbers = _units.Select(unit => unit.Topic)
+            .Distinct()
+            .Index()
+            .ToDictionary(topic => topic.Item, topic => topic.Index);
         var cohorts = new OrderedDictionary<(string Topics, int Rack), Cohort>();
         foreach (var (index, member) in members.Index())
         {
             // Most groups have one subscription, and comparing it is much cheaper than building its key.
-            if (index > 0 && members[index - 1].Rack == member.Rack && members[index - 1].Topics.SequenceEqual(member.Topics))
+            if (index > 0
+                && members[index - 1].Rack == member.Rack
+                && members[index - 1].Topics.SequenceEqual(member.Topics))
             {
                 _cohortByMember[index] = _cohortByMember[index - 1];
                 _cohortByMember[index].Members.Add(index);
@@ -120,10 +131,13 @@ internal sealed class PartitionBalancer
             _units[unit].ReplicaRacks.Count(replicas => replicas.Count > 0 && !replicas.Contains(rack));
     }
 
-    /// <summary>Divides a tier into the members that must take at least a certain load and those that need take no more than it.</summary>
+    /// <summary>
+    /// Divides a tier into the members that must take at least a certain load and those that need take no more than it.
+    /// </summary>
     /// <remarks>
-    /// With every member limited to that load, the pools before the bottleneck have more units than their subscribers can take. These members are
-    /// full, so no even assignment gives them a unit of another pool, and the two parts can be solved apart.
+    /// With every member limited to that load, the pools before the bottleneck have more units than their subscribers
+    /// can take. These members are full, so no even assignment gives them a unit of another pool, and the two parts can
+    /// be solved apart.
     /// </remarks>
     private static Tier[] SplitTier(Tier tier)
     {
@@ -154,8 +168,13 @@ internal sealed class PartitionBalancer
         return [upperTier, lowerTier];
     }
 
-    /// <summary>Assigns a tier whose loads differ by at most one. Every complete flow is then even, and the costs decide among them.</summary>
-    /// <remarks>A unit flows from its pool to its owner, or through a cohort to any of its members at the cost of a move.</remarks>
+    /// <summary>
+    /// Assigns a tier whose loads differ by at most one. Every complete flow is then even, and the costs decide among
+    /// them.
+    /// </summary>
+    /// <remarks>
+    /// A unit flows from its pool to its owner, or through a cohort to any of its members at the cost of a move.
+    /// </remarks>
     private void AssignTier(Tier tier)
     {
         const int moveCost = 1;
@@ -171,7 +190,8 @@ internal sealed class PartitionBalancer
         foreach (var member in tier.Cohorts.SelectMany(cohort => cohort.Members))
         {
             memberNodes[member] = network.AddNode();
-            memberEdges[member] = network.AddEdge(cohortNodes[_cohortByMember[member]], memberNodes[member], int.MaxValue);
+            memberEdges[member] = network.AddEdge(
+                cohortNodes[_cohortByMember[member]], memberNodes[member], int.MaxValue);
             network.AddEdge(memberNodes[member], FlowNetwork.Sink, tier.MinLoad);
             network.AddEdge(memberNodes[member], remainder, 1);
         }
@@ -186,13 +206,15 @@ internal sealed class PartitionBalancer
             var kept = toOwners.SelectMany(route => PickEvenly(route.Units, network.GetFlow(route.Edge))).ToList();
             kept.ForEach(unit => _assignees[unit] = _units[unit].Owner);
             var quotas = toCohorts.Select(route => (route.Cohort, network.GetFlow(route.Edge)));
-            DistributeRoundRobin(pool.Units.Except(kept), quotas, (unit, cohort) => movedUnitsByCohort[cohort].Add(unit));
+            DistributeRoundRobin(
+                pool.Units.Except(kept), quotas, (unit, cohort) => movedUnitsByCohort[cohort].Add(unit));
         }
 
         foreach (var cohort in tier.Cohorts)
         {
             var quotas = cohort.Members.Select(member => (member, network.GetFlow(memberEdges[member])));
-            DistributeRoundRobin(movedUnitsByCohort[cohort].Order(), quotas, (unit, member) => _assignees[unit] = member);
+            DistributeRoundRobin(
+                movedUnitsByCohort[cohort].Order(), quotas, (unit, member) => _assignees[unit] = member);
         }
 
         Routes AddPoolEdges(Pool pool)
@@ -200,7 +222,8 @@ internal sealed class PartitionBalancer
             var node = network.AddNode();
             network.AddEdge(FlowNetwork.Source, node, pool.Units.Count);
             var costs = pool.Subscribers.Where(cohortNodes.ContainsKey)
-                .ToDictionary(cohort => cohort, cohort => cohort.Rack < 0 ? 0 : pool.RemoteReads[cohort.Rack] * remoteReadCost);
+                .ToDictionary(
+                    cohort => cohort, cohort => cohort.Rack < 0 ? 0 : pool.RemoteReads[cohort.Rack] * remoteReadCost);
             var poolRoutes = new Routes(pool, ToOwners: [], ToCohorts: []);
             foreach (var ownedUnits in pool.Units.GroupBy(unit => _units[unit].Owner))
             {
@@ -227,7 +250,8 @@ internal sealed class PartitionBalancer
         Enumerable.Range(0, count).Select(index => units[(int)((long)index * units.Count / count)]);
 
     /// <summary>Gives the units to the recipients in turn, until each has its quota.</summary>
-    private static void DistributeRoundRobin<T>(IEnumerable<int> units, IEnumerable<(T Recipient, int Quota)> quotas, Action<int, T> assign)
+    private static void DistributeRoundRobin<T>(
+        IEnumerable<int> units, IEnumerable<(T Recipient, int Quota)> quotas, Action<int, T> assign)
     {
         var turns = new Queue<(T Recipient, int Quota)>(quotas.Where(turn => turn.Quota > 0));
         foreach (var unit in units)
@@ -257,9 +281,13 @@ internal sealed class PartitionBalancer
     private sealed record Pool(List<int> Units, List<Cohort> Subscribers, int[] RemoteReads);
 
     /// <summary>The edges that leave a pool.</summary>
-    private sealed record Routes(Pool Pool, List<(List<int> Units, int Edge)> ToOwners, List<(Cohort Cohort, int Edge)> ToCohorts);
+    private sealed record Routes(
+        Pool Pool, List<(List<int> Units, int Edge)> ToOwners, List<(Cohort Cohort, int Edge)> ToCohorts);
 
-    /// <summary>In every even assignment, these members get exactly these pools, and each gets a number of units within these bounds.</summary>
+    /// <summary>
+    /// In every even assignment, these members get exactly these pools, and each gets a number of units within these
+    /// bounds.
+    /// </summary>
     private sealed record Tier(List<Cohort> Cohorts, List<Pool> Pools, int MinLoad, int MaxLoad)
     {
         public int UnitCount { get; } = Pools.Sum(pool => pool.Units.Count);

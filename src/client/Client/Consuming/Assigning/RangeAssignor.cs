@@ -3,8 +3,9 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <remarks>
-/// Topics with the same subscribers and partition count are co-partitioned: partition 3 of all of them goes to one member. If members have racks,
-/// the ranges change as little as is needed for the fewest reads from another rack (KIP-881).
+/// Topics with the same subscribers and partition count are co-partitioned: partition 3 of all of them goes to one
+/// member. If members have racks, the ranges change as little as is needed for the fewest reads from another rack
+/// (KIP-881).
 /// </remarks>
 internal sealed class RangeAssignor : Assignor
 {
@@ -14,7 +15,8 @@ internal sealed class RangeAssignor : Assignor
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
         var sortedMembers = SortMembers(members).ToList();
-        var subscribers = sortedMembers.Index().SelectMany(member => member.Item.Topics.Distinct(), (member, topic) => (topic, member.Index))
+        var subscribers = sortedMembers.Index()
+            .SelectMany(member => member.Item.Topics.Distinct(), (member, topic) => (topic, member.Index))
             .ToLookup(pair => pair.topic, pair => pair.Index);
         var assignments = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
         var topicGroups = topics.Keys
@@ -25,12 +27,17 @@ internal sealed class RangeAssignor : Assignor
         {
             // All topics of the group get the same assignment, so the first one stands for them.
             var firstTopic = coPartitionedTopics.First();
-            var readers = subscribers[firstTopic].Select(index => sortedMembers[index] with { Topics = [firstTopic] }).ToList();
+            var readers = subscribers[firstTopic].Select(index => sortedMembers[index] with { Topics = [firstTopic] })
+                .ToList();
             var assignees = AssignContiguousRanges(coPartitionedTopics.Key.Partitions, readers.Count);
             if (readers.Exists(reader => !string.IsNullOrEmpty(reader.Rack)))
             {
-                var racks = coPartitionedTopics.Select(topic => topics[topic].Racks).OfType<IReadOnlyList<IReadOnlySet<string>>>().ToList();
-                var units = assignees.Select((owner, partition) => new AssignmentUnit(firstTopic, owner, racks.ConvertAll(topic => topic[partition])));
+                var racks = coPartitionedTopics.Select(topic => topics[topic].Racks)
+                    .OfType<IReadOnlyList<IReadOnlySet<string>>>()
+                    .ToList();
+                var units = assignees.Select(
+                    (owner, partition) =>
+                        new AssignmentUnit(firstTopic, owner, racks.ConvertAll(topic => topic[partition])));
                 assignees = PartitionBalancer.Balance(readers, [.. units]);
             }
 
@@ -47,7 +54,9 @@ internal sealed class RangeAssignor : Assignor
         return assignments;
     }
 
-    /// <returns>For each partition, the index of its member. The first members take the partitions that do not divide evenly.</returns>
+    /// <returns>
+    /// For each partition, the index of its member. The first members take the partitions that do not divide evenly.
+    /// </returns>
     private static int[] AssignContiguousRanges(int partitions, int members)
     {
         var assignees = new List<int>();

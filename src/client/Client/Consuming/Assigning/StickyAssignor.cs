@@ -3,12 +3,17 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>The partitions that a member reports as its own, and the generation in which it got them; -1 if it does not say.</summary>
+/// <summary>
+/// The partitions that a member reports as its own, and the generation in which it got them; -1 if it does not say.
+/// </summary>
 internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, int Generation)
 {
     private const int NoGeneration = -1;
 
-    /// <summary>Reads the user data of KIP-54: topics with their partitions, and then the generation, which old clients leave out.</summary>
+    /// <summary>
+    /// Reads the user data of KIP-54: topics with their partitions, and then the generation, which old clients leave
+    /// out.
+    /// </summary>
     /// <returns>An empty claim if the data is missing or unreadable.</returns>
     public static OwnershipClaim Read(ReadOnlyMemory<byte>? userData)
     {
@@ -41,7 +46,9 @@ internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, 
     {
         using var buffer = new MessageBuffer();
         var writer = new ProtocolWriter(buffer);
-        var topics = Partitions.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
+        var topics = Partitions.GroupBy(partition => partition.Topic)
+            .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+            .ToList();
         writer.WriteInt32(topics.Count);
         foreach (var topic in topics)
         {
@@ -58,14 +65,17 @@ internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, 
     }
 }
 
-/// <summary>The common part of both sticky assignors: settles who owns each partition, and lets <see cref="PartitionBalancer"/> decide.</summary>
+/// <summary>
+/// The common part of both sticky assignors: settles who owns each partition, and lets <see cref="PartitionBalancer"/>
+/// decide.
+/// </summary>
 internal abstract class StickyAssignorBase : Assignor
 {
     private const int NoOwner = -1;
 
     /// <remarks>
-    /// A cooperative assignor leaves a partition unassigned while a member other than its new owner may be reading it (KIP-429). That member revokes
-    /// it when it receives the result, and the group rebalances again.
+    /// A cooperative assignor leaves a partition unassigned while a member other than its new owner may be reading it
+    /// (KIP-429). That member revokes it when it receives the result, and the group rebalances again.
     /// </remarks>
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
@@ -108,7 +118,9 @@ internal abstract class StickyAssignorBase : Assignor
 
     protected abstract OwnershipClaim ClaimOf(MemberSubscription member);
 
-    /// <summary>The claim of the latest generation wins. If two members have that generation, neither owns the partition.</summary>
+    /// <summary>
+    /// The claim of the latest generation wins. If two members have that generation, neither owns the partition.
+    /// </summary>
     private Dictionary<TopicPartition, (int Member, int Generation)> ResolveOwners(List<MemberSubscription> members)
     {
         var owners = new Dictionary<TopicPartition, (int Member, int Generation)>();
@@ -131,7 +143,9 @@ internal abstract class StickyAssignorBase : Assignor
     }
 }
 
-/// <remarks>Members revoke all partitions before they join, so their previous assignment is sent in the assignor's user data.</remarks>
+/// <remarks>
+/// Members revoke all partitions before they join, so their previous assignment is sent in the assignor's user data.
+/// </remarks>
 internal sealed class StickyAssignor : StickyAssignorBase
 {
     public override string Name => "sticky";
@@ -156,7 +170,8 @@ internal sealed class CooperativeStickyAssignor : StickyAssignorBase
     }
 
     /// <remarks>
-    /// Before version 2 of the subscription, only the user data has the generation: alone from Java, after the partitions from librdkafka.
+    /// Before version 2 of the subscription, only the user data has the generation: alone from Java, after the
+    /// partitions from librdkafka.
     /// </remarks>
     protected override OwnershipClaim ClaimOf(MemberSubscription member)
     {

@@ -3,13 +3,18 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Counts the buffers of a service's consumer in <see cref="ServiceMemory"/>, and keeps them small while memory is short.</summary>
-/// <remarks>Thread-safe. A consumer can always fetch one more batch, so a lack of memory slows it and does not stop it.</remarks>
+/// <summary>
+/// Counts the buffers of a service's consumer in <see cref="ServiceMemory"/>, and keeps them small while memory is
+/// short.
+/// </summary>
+/// <remarks>
+/// Thread-safe. A consumer can always fetch one more batch, so a lack of memory slows it and does not stop it.
+/// </remarks>
 internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
 {
     /// <summary>
-    /// This much of a fetch is counted only when it arrives. A broker sends a first batch of this size under any limit, and idle consumers would
-    /// otherwise hold the budget.
+    /// This much of a fetch is counted only when it arrives. A broker sends a first batch of this size under any limit,
+    /// and idle consumers would otherwise hold the budget.
     /// </summary>
     private const int UnreservedBytes = 1 << 20;
 
@@ -37,7 +42,9 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
         return limit;
     }
 
-    /// <param name="bytes">The size of the records that have arrived, which must be passed to <see cref="Release"/>.</param>
+    /// <param name="bytes">
+    /// The size of the records that have arrived, which must be passed to <see cref="Release"/>.
+    /// </param>
     public void EndFetch(int broker, int limit, long bytes)
     {
         _lastBytesByBroker[broker] = bytes;
@@ -45,9 +52,12 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
         _reservation.Shrink(Math.Max(0, limit - UnreservedBytes));
     }
 
-    /// <summary>As <see cref="Compression.TryDecompress"/>. The output's capacity must be passed to <see cref="Release"/>.</summary>
+    /// <summary>
+    /// As <see cref="Compression.TryDecompress"/>. The output's capacity must be passed to <see cref="Release"/>.
+    /// </summary>
     /// <exception cref="ClientException">Retriable: the budget lacks the memory for a large batch.</exception>
-    public bool TryDecompress(CompressionCodec codec, ReadOnlySpan<byte> input, out PooledBytes? output, out string reason)
+    public bool TryDecompress(
+        CompressionCodec codec, ReadOnlySpan<byte> input, out PooledBytes? output, out string reason)
     {
         // A batch does not state its decompressed size, so the bound doubles until the batch fits.
         for (var bound = DefaultBufferBytes; ; bound *= 2)

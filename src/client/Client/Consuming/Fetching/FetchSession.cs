@@ -4,7 +4,8 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// An incremental fetch session with one broker: each request lists only the partitions that changed since the last request (KIP-227).
+/// An incremental fetch session with one broker: each request lists only the partitions that changed since the last
+/// request (KIP-227).
 /// </summary>
 /// <remarks>Only one request may be in flight at a time, because each request has its own session epoch.</remarks>
 internal sealed class FetchSession
@@ -26,7 +27,8 @@ internal sealed class FetchSession
 
     /// <summary>Fills a request with the changes to the partitions that are to be fetched.</summary>
     /// <param name="wanted">In the order in which they are served when not all fit into the response.</param>
-    public void FillRequest(FetchRequest request, IReadOnlyList<PartitionPosition> wanted, ClusterView view, int maxPartitionBytes)
+    public void FillRequest(
+        FetchRequest request, IReadOnlyList<PartitionPosition> wanted, ClusterView view, int maxPartitionBytes)
     {
         var current = wanted
             .Select(position => (position.Partition, State: GetPartitionState(position, view, maxPartitionBytes)))
@@ -64,7 +66,8 @@ internal sealed class FetchSession
         {
             _sent[partition] = state;
             _topicNamesById[state.TopicId] = partition.Topic;
-            // A topic may appear repeatedly. Grouping by topic would let an idle partition pull its busy siblings ahead of all other topics.
+            // A topic may appear repeatedly. Grouping by topic would let an idle partition pull its busy siblings ahead
+            // of all other topics.
             if (request.Topics.Count == 0 || request.Topics[^1].Topic != partition.Topic)
             {
                 request.Topics.Add(new() { Topic = partition.Topic, TopicId = state.TopicId });
@@ -94,10 +97,13 @@ internal sealed class FetchSession
 
         request.ForgottenTopicsData =
         [
-            .. forgotten.GroupBy(entry => (entry.Partition.Topic, entry.TopicId)).Select(topic => new FetchRequest.ForgottenTopic
-            {
-                Topic = topic.Key.Topic, TopicId = topic.Key.TopicId, Partitions = [.. topic.Select(entry => entry.Partition.Partition)],
-            }),
+            .. forgotten.GroupBy(entry => (entry.Partition.Topic, entry.TopicId)).Select(
+                topic => new FetchRequest.ForgottenTopic
+                {
+                    Topic = topic.Key.Topic,
+                    TopicId = topic.Key.TopicId,
+                    Partitions = [.. topic.Select(entry => entry.Partition.Partition)],
+                }),
         ];
     }
 
@@ -109,7 +115,8 @@ internal sealed class FetchSession
     public void SetEndOffset(TopicPartition partition, long offset) => _endOffsets[partition] = offset;
 
     /// <summary>
-    /// The last end offset that the broker reported, or -1. It is kept because the broker does not repeat unchanged partitions, even after a seek.
+    /// The last end offset that the broker reported, or -1. It is kept because the broker does not repeat unchanged
+    /// partitions, even after a seek.
     /// </summary>
     public long GetEndOffset(TopicPartition partition) => _endOffsets.GetValueOrDefault(partition, -1);
 
@@ -140,7 +147,8 @@ internal sealed class FetchSession
     }
 
     /// <summary>
-    /// Call it when the broker's session state is unknown, as after a lost response. The next request closes the session and starts a new one.
+    /// Call it when the broker's session state is unknown, as after a lost response. The next request closes the
+    /// session and starts a new one.
     /// </summary>
     public void Restart() => _epoch = InitialEpoch;
 

@@ -10,14 +10,22 @@ internal delegate void RecordVisitor(in RecordView record, long timestampMs);
 
 /// <summary>Iterates over the records of one partition in a fetch response.</summary>
 /// <param name="from">Records below this offset are skipped. The first batch may contain some.</param>
-/// <param name="aborted">The aborted transactions to skip; null unless the consumer reads committed records only.</param>
+/// <param name="aborted">
+/// The aborted transactions to skip; null unless the consumer reads committed records only.
+/// </param>
 /// <param name="release">Gives the memory back.</param>
 internal sealed class FetchedRecords(
-    PartitionPosition position, ReadOnlyMemory<byte> batches, long from, IReadOnlyList<FetchResponse.AbortedTransaction>? aborted,
-    bool checkCrcs, Action release, FetchMemory? memory = null)
+    PartitionPosition position,
+    ReadOnlyMemory<byte> batches,
+    long from,
+    IReadOnlyList<FetchResponse.AbortedTransaction>? aborted,
+    bool checkCrcs,
+    Action release,
+    FetchMemory? memory = null)
 {
     private readonly HashSet<long> _abortedProducers = [];
-    private readonly Queue<FetchResponse.AbortedTransaction> _abortedTransactions = new((aborted ?? []).OrderBy(transaction => transaction.FirstOffset));
+    private readonly Queue<FetchResponse.AbortedTransaction> _abortedTransactions =
+        new((aborted ?? []).OrderBy(transaction => transaction.FirstOffset));
     private ReadOnlyMemory<byte> _remainingBatches = batches;
     private RecordBatchHeader _header;
     private ReadOnlyMemory<byte> _records;
@@ -40,10 +48,13 @@ internal sealed class FetchedRecords(
     public int LeaderEpoch { get; private set; } = -1;
 
     /// <summary>Gives the next record to <paramref name="read"/>, which must not keep its bytes.</summary>
-    /// <remarks>After any other exception, such as a lack of memory, the next call begins with the same record.</remarks>
+    /// <remarks>
+    /// After any other exception, such as a lack of memory, the next call begins with the same record.
+    /// </remarks>
     /// <returns>False at the end.</returns>
     /// <exception cref="UnreadableRecordException">
-    /// The batch is damaged, or <paramref name="read"/> threw this exception. In the second case, the next call continues after that record.
+    /// The batch is damaged, or <paramref name="read"/> threw this exception. In the second case, the next call
+    /// continues after that record.
     /// </exception>
     public bool TryRead<T>(RecordFunc<T> read, out T result)
     {
@@ -104,7 +115,9 @@ internal sealed class FetchedRecords(
         return isRead;
     }
 
-    /// <summary>Lets the next call of <see cref="TryRead"/> begin with the record that the last one has returned.</summary>
+    /// <summary>
+    /// Lets the next call of <see cref="TryRead"/> begin with the record that the last one has returned.
+    /// </summary>
     public void StepBack()
     {
         _readPosition -= _lastRecordBytes;
@@ -112,7 +125,9 @@ internal sealed class FetchedRecords(
         NextOffset--;
     }
 
-    /// <summary>Reports the records read since the last call to telemetry. May run concurrently with the reader.</summary>
+    /// <summary>
+    /// Reports the records read since the last call to telemetry. May run concurrently with the reader.
+    /// </summary>
     public void RecordConsumed()
     {
         var count = Interlocked.Exchange(ref _unreportedRecordCount, 0);
@@ -151,7 +166,8 @@ internal sealed class FetchedRecords(
         _readPosition = 0;
         ReleaseDecompressedBuffer();
         // The last batch may be incomplete, because the broker cuts the response at its size limit.
-        if (RecordBatchHeader.TryRead(_remainingBatches.Span, out _header) != ErrorCode.None || _header.SizeInBytes > _remainingBatches.Length)
+        if (RecordBatchHeader.TryRead(_remainingBatches.Span, out _header) != ErrorCode.None
+            || _header.SizeInBytes > _remainingBatches.Length)
         {
             _header = default;
             return false;
@@ -212,7 +228,9 @@ internal sealed class FetchedRecords(
         new(ErrorCode.CorruptMessage, position.Partition, Math.Max(NextOffset, _header.BaseOffset),
             Math.Max(NextOffset, _header.NextOffset), problem);
 
-    /// <summary>Whether a batch holds nothing for applications: a marker, or records of an aborted transaction.</summary>
+    /// <summary>
+    /// Whether a batch holds nothing for applications: a marker, or records of an aborted transaction.
+    /// </summary>
     /// <remarks>Call it for each batch in order: it tracks which producers are inside an aborted transaction.</remarks>
     private bool ShouldSkipBatch(ReadOnlySpan<byte> batch)
     {

@@ -8,10 +8,11 @@ namespace Milena.Client;
 /// Prefetches records of the assigned partitions while the application reads earlier ones.
 /// </summary>
 /// <remarks>
-/// Each broker has one regular request in flight, which it may hold for <see cref="ConsumerOptions.MaxWait"/>. Partitions that are resumed, moved
-/// or assigned meanwhile go into short extra requests on a second connection. The next regular request waits for both, and so names all partitions.
-/// This class decides which broker is asked for what, and when; <see cref="PartitionFetch"/> sends the requests. Its lock guards all positions.
-/// Errors in the background are either retried or thrown by <see cref="Take"/>.
+/// Each broker has one regular request in flight, which it may hold for <see cref="ConsumerOptions.MaxWait"/>.
+/// Partitions that are resumed, moved or assigned meanwhile go into short extra requests on a second connection. The
+/// next regular request waits for both, and so names all partitions. This class decides which broker is asked for what,
+/// and when; <see cref="PartitionFetch"/> sends the requests. Its lock guards all positions. Errors in the background
+/// are either retried or thrown by <see cref="Take"/>.
 /// </remarks>
 internal sealed partial class Fetcher : IAsyncDisposable
 {
@@ -41,8 +42,11 @@ internal sealed partial class Fetcher : IAsyncDisposable
     /// <param name="committed">Asks the group for offsets; null without a group.</param>
     /// <param name="news">Called when there is something to take.</param>
     public Fetcher(
-        ClusterLink cluster, ConsumerOptions options, int lane,
-        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed, Action news)
+        ClusterLink cluster,
+        ConsumerOptions options,
+        int lane,
+        Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed,
+        Action news)
     {
         _cluster = cluster;
         _options = options;
@@ -58,10 +62,16 @@ internal sealed partial class Fetcher : IAsyncDisposable
         _fetch = new PartitionFetch(cluster, options, lane, this, committed, _stopping.Token);
     }
 
-    /// <summary>An error that is not retried automatically. Its partitions are not fetched until it has been thrown to the application.</summary>
+    /// <summary>
+    /// An error that is not retried automatically. Its partitions are not fetched until it has been thrown to the
+    /// application.
+    /// </summary>
     private sealed record Failure(IReadOnlyList<PartitionPosition> Positions, Exception Error);
 
-    /// <summary>Notified when partitions are added or dropped, and when a response may have changed their positions or their lag.</summary>
+    /// <summary>
+    /// Notified when partitions are added or dropped, and when a response may have changed their positions or their
+    /// lag.
+    /// </summary>
     public ChangeSignal Changed { get; } = new();
 
     /// <summary>Null unless the consumer belongs to a node's service.</summary>
@@ -69,9 +79,12 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
     public IReadOnlyCollection<PartitionPosition> Positions => Volatile.Read(ref _positions).Values;
 
-    public PartitionPosition? Find(TopicPartition partition) => Volatile.Read(ref _positions).GetValueOrDefault(partition);
+    public PartitionPosition? Find(TopicPartition partition) =>
+        Volatile.Read(ref _positions).GetValueOrDefault(partition);
 
-    /// <summary>Adds positions. An existing position for the same partition is dropped, together with its fetched records.</summary>
+    /// <summary>
+    /// Adds positions. An existing position for the same partition is dropped, together with its fetched records.
+    /// </summary>
     public void SetPositions(IEnumerable<PartitionPosition> positions) => UpdatePositions(changed =>
     {
         foreach (var position in positions)
@@ -111,7 +124,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
     /// <summary>Takes the oldest fetched records of a partition that is not paused.</summary>
     /// <param name="tellsFailures">
-    /// If false, a pending failure is left for a later call and null is returned. Returning records instead could delay the failure forever.
+    /// If false, a pending failure is left for a later call and null is returned. Returning records instead could delay
+    /// the failure forever.
     /// </param>
     /// <exception cref="ClientException">A partition has an error that stops reading.</exception>
     public FetchedRecords? Take(bool tellsFailures)
@@ -152,7 +166,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
     }
 
-    /// <summary>Puts back the unread records of a partition that was paused. They are read first when it resumes.</summary>
+    /// <summary>
+    /// Puts back the unread records of a partition that was paused. They are read first when it resumes.
+    /// </summary>
     public void PutBack(FetchedRecords fetched)
     {
         lock (_lock)
@@ -229,8 +245,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// As <see cref="Fail"/>, for an error at the fetch offset. The application gets the records before that offset first: it would lose them by
-    /// seeking past the error.
+    /// As <see cref="Fail"/>, for an error at the fetch offset. The application gets the records before that offset
+    /// first: it would lose them by seeking past the error.
     /// </summary>
     public void FailAfterRecords(PartitionPosition position, Exception error)
     {
@@ -263,12 +279,15 @@ internal sealed partial class Fetcher : IAsyncDisposable
         _wakeReader();
     }
 
-    /// <summary>Sends a fetch for the partitions that have none in flight, as far as there is space for the records.</summary>
+    /// <summary>
+    /// Sends a fetch for the partitions that have none in flight, as far as there is space for the records.
+    /// </summary>
     public void SendFetches()
     {
         lock (_lock)
         {
-            var waitingBytes = _fetched.Where(records => !records.Position.IsPaused).Sum(records => (long)records.Bytes);
+            var waitingBytes = _fetched.Where(records => !records.Position.IsPaused)
+                .Sum(records => (long)records.Bytes);
             var mustSaveMemory = waitingBytes > 0 && Memory is { IsShort: true };
             _isFull = waitingBytes >= _options.MaxWaitingBytes || mustSaveMemory;
             if (_isFull || _stopping.IsCancellationRequested)
@@ -346,8 +365,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
             var mustDrainBeforeReset = position.Waiting > 0 && position.Stage != PositionStage.Known;
             if (position.Waiting >= MaxBufferedFetchesPerPartition || mustDrainBeforeReset)
             {
-                // Skip the whole broker. A fetch without this partition could wait for records of other partitions, while the
-                // application waits for this one.
+                // Skip the whole broker. A fetch without this partition could wait for records of other partitions,
+                // while the application waits for this one.
                 skippedBrokers.Add(broker);
             }
             else if (position.PausedUntil <= now)
@@ -374,7 +393,10 @@ internal sealed partial class Fetcher : IAsyncDisposable
         return fetchable;
     }
 
-    /// <summary>A broker takes no request while an extra one is in flight. Pseudo brokers hold no request back, so they get no extra ones.</summary>
+    /// <summary>
+    /// A broker takes no request while an extra one is in flight. Pseudo brokers hold no request back, so they get no
+    /// extra ones.
+    /// </summary>
     private bool CanSendTo(int broker)
     {
         if (broker is CoordinatorPseudoBroker or NoLeader)
@@ -504,7 +526,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
     private async Task RetryAtAsync(long timestamp)
     {
         var time = _cluster.Options.Time;
-        // Add a millisecond: timers count whole milliseconds, and if this one fired too early, no further timer would be set.
+        // Add a millisecond: timers count whole milliseconds, and if this one fired too early, no further timer would
+        // be set.
         var pause = time.GetElapsedTime(time.GetTimestamp(), timestamp) + TimeSpan.FromMilliseconds(1);
         if (pause < TimeSpan.Zero)
         {
@@ -529,7 +552,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
         {
             await _cluster.RefreshAsync(_stopping.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException or ObjectDisposedException
+                || Errors.IsLostConnection(e))
         {
             // The next fetch attempt reports the problem.
         }

@@ -18,7 +18,10 @@ internal static class OffsetQuery
     /// <param name="timestamps">UTC milliseconds since 1970, or one of the constants.</param>
     /// <exception cref="ClientException">A partition is refused, or its leader does not respond in time.</exception>
     public static async Task<Dictionary<TopicPartition, QueriedOffset>> QueryAllAsync(
-        ClusterLink cluster, IReadOnlyDictionary<TopicPartition, long> timestamps, bool readCommitted, CancellationToken cancellation)
+        ClusterLink cluster,
+        IReadOnlyDictionary<TopicPartition, long> timestamps,
+        bool readCommitted,
+        CancellationToken cancellation)
     {
         var found = new Dictionary<TopicPartition, QueriedOffset>();
         var start = cluster.Options.Time.GetTimestamp();
@@ -50,7 +53,12 @@ internal static class OffsetQuery
                     }
                     else
                     {
-                        responses = await QueryLeaderAsync(cluster, leader.Key, leader.ToDictionary(), readCommitted, cancellation).ConfigureAwait(false);
+                        responses = await QueryLeaderAsync(
+                            cluster,
+                            leader.Key,
+                            leader.ToDictionary(),
+                            readCommitted,
+                            cancellation).ConfigureAwait(false);
                     }
 
                     foreach (var (partition, response) in responses)
@@ -61,13 +69,15 @@ internal static class OffsetQuery
                         }
                         else
                         {
-                            problem = new ClientException(response.Error, $"The offsets of {partition} cannot be asked for: {response.Error}.");
+                            problem = new ClientException(
+                                response.Error, $"The offsets of {partition} cannot be asked for: {response.Error}.");
                         }
                     }
                 }
                 catch (Exception e) when (Errors.IsLostConnection(e))
                 {
-                    problem = new ClientException(ErrorCode.NetworkException, $"Broker {leader.Key} does not respond: {e.Message}", e);
+                    problem = new ClientException(
+                        ErrorCode.NetworkException, $"Broker {leader.Key} does not respond: {e.Message}", e);
                 }
             }
 
@@ -88,7 +98,11 @@ internal static class OffsetQuery
 
     /// <summary>Asks one broker, once.</summary>
     public static async Task<Dictionary<TopicPartition, QueriedOffset>> QueryLeaderAsync(
-        ClusterLink cluster, int leader, IReadOnlyDictionary<TopicPartition, long> timestamps, bool readCommitted, CancellationToken cancellation)
+        ClusterLink cluster,
+        int leader,
+        IReadOnlyDictionary<TopicPartition, long> timestamps,
+        bool readCommitted,
+        CancellationToken cancellation)
     {
         var request = new ListOffsetsRequest
         {
@@ -97,12 +111,17 @@ internal static class OffsetQuery
             TimeoutMs = (int)cluster.Options.RequestTimeout.TotalMilliseconds,
             Topics =
             [
-                .. timestamps.GroupBy(timestamp => timestamp.Key.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-                {
-                    Name = topic.Key,
-                    Partitions = [.. topic.Select(
-                        pair => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = pair.Key.Partition, Timestamp = pair.Value })],
-                }),
+                .. timestamps.GroupBy(timestamp => timestamp.Key.Topic).Select(
+                    topic => new ListOffsetsRequest.ListOffsetsTopic
+                    {
+                        Name = topic.Key,
+                        Partitions = [.. topic.Select(
+                            pair => new ListOffsetsRequest.ListOffsetsPartition
+                            {
+                                PartitionIndex = pair.Key.Partition,
+                                Timestamp = pair.Value,
+                            })],
+                    }),
             ],
         };
         using var response = await cluster.RequestAsync<ListOffsetsResponse>(
@@ -121,28 +140,36 @@ internal static class OffsetQuery
         return offsets;
     }
 
-    /// <summary>Asks a leader for the end offset of the epoch in which each partition was last read (KIP-320).</summary>
+    /// <summary>
+    /// Asks a leader for the end offset of the epoch in which each partition was last read (KIP-320).
+    /// </summary>
     /// <param name="epochs">The epoch of the last record read, and the leader's epoch as this client knows it.</param>
     /// <returns>The end offset, -1 where the leader does not know the epoch.</returns>
     public static async Task<Dictionary<TopicPartition, QueriedOffset>> QueryEpochEndOffsetsAsync(
-        ClusterLink cluster, int leader, IReadOnlyDictionary<TopicPartition, (int Last, int Current)> epochs, CancellationToken cancellation)
+        ClusterLink cluster,
+        int leader,
+        IReadOnlyDictionary<TopicPartition, (int Last, int Current)> epochs,
+        CancellationToken cancellation)
     {
         var request = new OffsetForLeaderEpochRequest
         {
             ReplicaId = -1,
             Topics =
             [
-                .. epochs.GroupBy(epoch => epoch.Key.Topic).Select(topic => new OffsetForLeaderEpochRequest.OffsetForLeaderTopic
-                {
-                    Topic = topic.Key,
-                    Partitions =
-                    [
-                        .. topic.Select(pair => new OffsetForLeaderEpochRequest.OffsetForLeaderPartition
-                        {
-                            Partition = pair.Key.Partition, CurrentLeaderEpoch = pair.Value.Current, LeaderEpoch = pair.Value.Last,
-                        }),
-                    ],
-                }),
+                .. epochs.GroupBy(epoch => epoch.Key.Topic).Select(
+                    topic => new OffsetForLeaderEpochRequest.OffsetForLeaderTopic
+                    {
+                        Topic = topic.Key,
+                        Partitions =
+                        [
+                            .. topic.Select(pair => new OffsetForLeaderEpochRequest.OffsetForLeaderPartition
+                            {
+                                Partition = pair.Key.Partition,
+                                CurrentLeaderEpoch = pair.Value.Current,
+                                LeaderEpoch = pair.Value.Last,
+                            }),
+                        ],
+                    }),
             ],
         };
         using var response = await cluster.RequestAsync<OffsetForLeaderEpochResponse>(

@@ -4,19 +4,27 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Sends a consumer's requests to one broker: looks up start offsets, checks positions for log truncation, and fetches records.</summary>
+/// <summary>
+/// Sends a consumer's requests to one broker: looks up start offsets, checks positions for log truncation, and fetches
+/// records.
+/// </summary>
 internal sealed partial class PartitionFetch(
     ClusterLink cluster, ConsumerOptions options, int lane, Fetcher fetcher,
     Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? committed,
     CancellationToken stopping)
 {
-    /// <summary>An extra fetch waits for this fraction of the usual time. So idle partitions cause at most this many for one regular fetch.</summary>
+    /// <summary>
+    /// An extra fetch waits for this fraction of the usual time. So idle partitions cause at most this many for one
+    /// regular fetch.
+    /// </summary>
     private const double ExtraFetchesPerWait = 50;
 
     private readonly System.Collections.Concurrent.ConcurrentDictionary<int, FetchSession> _sessions = new();
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
 
-    /// <summary>Fetches the group's committed offsets. Partitions without one start as the offset reset option says.</summary>
+    /// <summary>
+    /// Fetches the group's committed offsets. Partitions without one start as the offset reset option says.
+    /// </summary>
     /// <returns>Whether newer metadata is needed.</returns>
     public async Task<bool> FindCommittedAsync(List<PartitionPosition> positions)
     {
@@ -24,7 +32,8 @@ internal sealed partial class PartitionFetch(
         OffsetCommitter.Found? found = null;
         if (committed is not null)
         {
-            found = await committed([.. positions.Select(position => position.Partition)], stopping).ConfigureAwait(false);
+            found = await committed([.. positions.Select(position => position.Partition)], stopping)
+                .ConfigureAwait(false);
         }
 
         foreach (var position in positions)
@@ -39,13 +48,14 @@ internal sealed partial class PartitionFetch(
             }
             else if (found is not null && !found.Topics.Contains(position.Partition.Topic))
             {
-                // The topic seemed deleted, so its offset was not requested. Do not reset: if the topic exists after all, it must resume
-                // at the committed offset.
+                // The topic seemed deleted, so its offset was not requested. Do not reset: if the topic exists after
+                // all, it must resume at the committed offset.
                 needsMetadata = true;
             }
             else
             {
-                ResetOffset(position, offset: null, endOffset: null, $"No offset is committed for {position.Partition}");
+                ResetOffset(
+                    position, offset: null, endOffset: null, $"No offset is committed for {position.Partition}");
             }
         }
 
@@ -80,8 +90,8 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <summary>
-    /// An offset is valid only in the topic where it was found. In a topic that was made again under the same name it would skip records, so
-    /// such a partition is read from its beginning.
+    /// An offset is valid only in the topic where it was found. In a topic that was made again under the same name it
+    /// would skip records, so such a partition is read from its beginning.
     /// </summary>
     /// <returns>False when a position cannot be used with this view.</returns>
     private bool ValidateTopicIds(List<PartitionPosition> positions, ClusterView view)
@@ -118,7 +128,8 @@ internal sealed partial class PartitionFetch(
     {
         if (options.OffsetReset == OffsetReset.None)
         {
-            ResetOffset(position, position.FetchOffset, null, $"The topic of {position.Partition} was deleted and made again");
+            ResetOffset(
+                position, position.FetchOffset, null, $"The topic of {position.Partition} was deleted and made again");
             return;
         }
 
@@ -136,7 +147,8 @@ internal sealed partial class PartitionFetch(
         var pending = positions.ToDictionary(position => position.Partition, position => position.Timestamp);
         while (pending.Count > 0)
         {
-            var found = await OffsetQuery.QueryLeaderAsync(cluster, broker, pending, options.ReadCommitted, stopping).ConfigureAwait(false);
+            var found = await OffsetQuery.QueryLeaderAsync(cluster, broker, pending, options.ReadCommitted, stopping)
+                .ConfigureAwait(false);
             pending = [];
             foreach (var position in positions.Where(position => found.ContainsKey(position.Partition)))
             {
@@ -152,7 +164,8 @@ internal sealed partial class PartitionFetch(
                         options.OnSkipped?.Invoke(position.Partition, position.FetchOffset, response.Offset);
                     }
 
-                    // Do not use the reported epoch for truncation checks: it belongs to the record at the offset, not to the preceding record.
+                    // Do not use the reported epoch for truncation checks: it belongs to the record at the offset, not
+                    // to the preceding record.
                     fetcher.RunLocked(() => position.SetOffset(response.Offset, -1));
                 }
                 else
@@ -167,8 +180,8 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <summary>
-    /// Detects log truncation (KIP-320). A new leader may lack records that were read from the old leader: its log then ends below this consumer's
-    /// offset, or will get different records there.
+    /// Detects log truncation (KIP-320). A new leader may lack records that were read from the old leader: its log then
+    /// ends below this consumer's offset, or will get different records there.
     /// </summary>
     /// <returns>Whether newer metadata is needed.</returns>
     private async Task<bool> ValidateLeaderEpochsAsync(int broker, List<PartitionPosition> positions)
@@ -177,7 +190,9 @@ internal sealed partial class PartitionFetch(
         var epochsToValidate = new Dictionary<TopicPartition, (int Last, int Current)>();
         foreach (var position in positions.Where(position => position is { Stage: PositionStage.Known, Follower: < 0 }))
         {
-            var current = view.Topics.GetValueOrDefault(position.Partition.Topic)?.Find(position.Partition.Partition)?.LeaderEpoch ?? -1;
+            var current = view.Topics.GetValueOrDefault(position.Partition.Topic)?.Find(
+                position.Partition.Partition)?.LeaderEpoch
+                ?? -1;
             if (current > position.CheckedEpoch && position.FetchedEpoch >= 0 && position.FetchedEpoch < current)
             {
                 epochsToValidate[position.Partition] = (position.FetchedEpoch, current);
@@ -194,10 +209,12 @@ internal sealed partial class PartitionFetch(
         }
 
         var needsMetadata = false;
-        var ends = await OffsetQuery.QueryEpochEndOffsetsAsync(cluster, broker, epochsToValidate, stopping).ConfigureAwait(false);
+        var ends = await OffsetQuery.QueryEpochEndOffsetsAsync(cluster, broker, epochsToValidate, stopping)
+            .ConfigureAwait(false);
         foreach (var position in positions.Where(position => epochsToValidate.ContainsKey(position.Partition)))
         {
-            var end = ends.GetValueOrDefault(position.Partition, new QueriedOffset(ErrorCode.UnknownTopicOrPartition, -1, -1, -1));
+            var end = ends.GetValueOrDefault(
+                position.Partition, new QueriedOffset(ErrorCode.UnknownTopicOrPartition, -1, -1, -1));
             if (end.Error != ErrorCode.None)
             {
                 needsMetadata |= HandlePartitionError(position, end.Error);
@@ -312,7 +329,8 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <summary>
-    /// Whether a fetch session error needs newer metadata. A session that the broker no longer knows is restarted at once, without it.
+    /// Whether a fetch session error needs newer metadata. A session that the broker no longer knows is restarted at
+    /// once, without it.
     /// </summary>
     private static bool HandleSessionError(ErrorCode code, int broker) => code switch
     {
@@ -332,7 +350,8 @@ internal sealed partial class PartitionFetch(
             var name = session.GetTopicName(topic);
             foreach (var partition in topic.Partitions)
             {
-                if (name is null || !requested.TryGetValue(new TopicPartition(name, partition.PartitionIndex), out var position))
+                if (name is null
+                    || !requested.TryGetValue(new TopicPartition(name, partition.PartitionIndex), out var position))
                 {
                     continue;
                 }
@@ -361,8 +380,9 @@ internal sealed partial class PartitionFetch(
 
         if (partialBatches.Count > 0)
         {
-            // Some brokers cut a first batch that does not fit, and then move its partition to the end of the session as if it had been served.
-            // A new session names such partitions first, and the first batch of a response is never cut (KIP-74).
+            // Some brokers cut a first batch that does not fit, and then move its partition to the end of the session
+            // as if it had been served. A new session names such partitions first, and the first batch of a response is
+            // never cut (KIP-74).
             session.Restart();
             if (!hasProgress)
             {
@@ -399,9 +419,10 @@ internal sealed partial class PartitionFetch(
         return RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.SizeInBytes > bytes.Length;
     }
 
-    private void FailWithoutBatch(PartitionPosition position, int bytes) => fetcher.FailAfterRecords(position, new UnreadableRecordException(
-        ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, position.FetchOffset + 1,
-        $"the broker sent {bytes} bytes in which there is no whole batch of the current format."));
+    private void FailWithoutBatch(PartitionPosition position, int bytes) =>
+        fetcher.FailAfterRecords(position, new UnreadableRecordException(
+            ErrorCode.CorruptMessage, position.Partition, position.FetchOffset, position.FetchOffset + 1,
+            $"the broker sent {bytes} bytes in which there is no whole batch of the current format."));
 
     /// <returns>Whether newer metadata may help.</returns>
     private bool ApplyPartitionState(PartitionPosition position, FetchResponse.PartitionData partition)
@@ -427,7 +448,8 @@ internal sealed partial class PartitionFetch(
             {
                 var time = cluster.Options.Time;
                 position.Follower = partition.PreferredReadReplica;
-                position.FollowerUntil = time.GetTimestamp() + (long)(cluster.Options.MetadataMaxAge.TotalSeconds * time.TimestampFrequency);
+                position.FollowerUntil = time.GetTimestamp()
+                    + (long)(cluster.Options.MetadataMaxAge.TotalSeconds * time.TimestampFrequency);
             });
         }
 
@@ -435,7 +457,8 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <returns>False if the bytes hold no whole batch from the fetch offset on.</returns>
-    private bool TryQueueRecords(PartitionPosition position, FetchResponse.PartitionData partition, SharedResponse response)
+    private bool TryQueueRecords(
+        PartitionPosition position, FetchResponse.PartitionData partition, SharedResponse response)
     {
         var batches = partition.Records.Memory;
         var (next, epoch) = FindEndOfCompleteBatches(batches.Span, position.FetchOffset);
@@ -467,7 +490,8 @@ internal sealed partial class PartitionFetch(
                 // The follower may just be lagging, so ask the leader before resetting the offset.
                 return false;
             case ErrorCode.OffsetOutOfRange:
-                ResetOffset(position, position.FetchOffset, null, $"{position.Partition} has no offset {position.FetchOffset}");
+                ResetOffset(
+                    position, position.FetchOffset, null, $"{position.Partition} has no offset {position.FetchOffset}");
                 return false;
             case ErrorCode.UnknownServerError:
             case not ErrorCode.CorruptMessage when Errors.IsRetriable(code):
@@ -490,7 +514,10 @@ internal sealed partial class PartitionFetch(
         else
         {
             var error = new OffsetLostException(
-                position.Partition, offset, endOffset, $"{reason}, and {nameof(ConsumerOptions.OffsetReset)} is {OffsetReset.None}.");
+                position.Partition,
+                offset,
+                endOffset,
+                $"{reason}, and {nameof(ConsumerOptions.OffsetReset)} is {OffsetReset.None}.");
             if (endOffset is null)
             {
                 fetcher.FailAfterRecords(position, error);
@@ -507,7 +534,8 @@ internal sealed partial class PartitionFetch(
     private static (long Offset, int Epoch) FindEndOfCompleteBatches(ReadOnlySpan<byte> batches, long from)
     {
         var epoch = -1;
-        while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length)
+        while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None
+            && header.SizeInBytes <= batches.Length)
         {
             from = Math.Max(from, header.NextOffset);
             epoch = header.LeaderEpoch;
@@ -521,7 +549,9 @@ internal sealed partial class PartitionFetch(
         Message = "{Partition}: records from offset {EndOffset} on were lost with their leader, this consumer had come to {Offset}")]
     private static partial void Truncated(ILogger logger, TopicPartition partition, long offset, long endOffset);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: the topic was deleted and made again, and is read from its beginning")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Partition}: the topic was deleted and made again, and is read from its beginning")]
     private static partial void MadeAgain(ILogger logger, TopicPartition partition);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Reason}, so reading begins at {Reset}")]

@@ -16,7 +16,8 @@ internal enum PositionStage
 }
 
 /// <summary>
-/// How far one partition has been fetched and read. A seek replaces the object, which invalidates the records fetched for the old one.
+/// How far one partition has been fetched and read. A seek replaces the object, which invalidates the records fetched
+/// for the old one.
 /// </summary>
 internal sealed class PartitionPosition
 {
@@ -31,7 +32,9 @@ internal sealed class PartitionPosition
 
     public TopicPartition Partition { get; }
 
-    /// <summary>The topic that the offsets belong to. Empty before the first fetch, and with brokers that have no topic ids.</summary>
+    /// <summary>
+    /// The topic that the offsets belong to. Empty before the first fetch, and with brokers that have no topic ids.
+    /// </summary>
     public Guid TopicId { get; set; }
 
     /// <summary>The deleted topic of the same name that was read before, if there was one.</summary>
@@ -46,7 +49,9 @@ internal sealed class PartitionPosition
     /// <summary>The next offset to ask a broker for.</summary>
     public long FetchOffset { get; set; } = -1;
 
-    /// <summary>The epoch of the leader that wrote the last batch before <see cref="FetchOffset"/>; -1 where unknown.</summary>
+    /// <summary>
+    /// The epoch of the leader that wrote the last batch before <see cref="FetchOffset"/>; -1 where unknown.
+    /// </summary>
     public int FetchedEpoch { get; set; } = -1;
 
     /// <summary>The leader epoch for which <see cref="FetchOffset"/> was last validated.</summary>
@@ -70,11 +75,15 @@ internal sealed class PartitionPosition
     /// <summary>After an error, the partition is not fetched before this timestamp.</summary>
     public long PausedUntil { get; set; } = long.MinValue;
 
-    /// <summary>The timestamp since which all requests for the partition have failed; <see cref="long.MaxValue"/> if the last has not.</summary>
+    /// <summary>
+    /// The timestamp since which all requests for the partition have failed; <see cref="long.MaxValue"/> if the last
+    /// has not.
+    /// </summary>
     public long FailingSince { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// A sequence number of the partition's last fetched records. Partitions with lower numbers come first in a request, for fairness.
+    /// A sequence number of the partition's last fetched records. Partitions with lower numbers come first in a
+    /// request, for fairness.
     /// </summary>
     public long Turn { get; set; }
 
@@ -86,7 +95,9 @@ internal sealed class PartitionPosition
 
     public int ReturnedEpoch { get; set; } = -1;
 
-    /// <summary>How many offsets lie between the next record to return and the end; null while one of them is unknown.</summary>
+    /// <summary>
+    /// How many offsets lie between the next record to return and the end; null while one of them is unknown.
+    /// </summary>
     public long? Lag
     {
         get
@@ -103,12 +114,17 @@ internal sealed class PartitionPosition
         }
     }
 
-    /// <summary>The next offset that the application has not processed. It catches up when the application asks for more records.</summary>
+    /// <summary>
+    /// The next offset that the application has not processed. It catches up when the application asks for more
+    /// records.
+    /// </summary>
     public long ProcessedOffset { get; private set; } = -1;
 
     public int ProcessedEpoch { get; private set; } = -1;
 
-    /// <summary>Whether records were returned to the application since the position was last added to a transaction.</summary>
+    /// <summary>
+    /// Whether records were returned to the application since the position was last added to a transaction.
+    /// </summary>
     public bool HasGiven { get; set; }
 
     /// <summary>The group's committed offset; -1 for none.</summary>
@@ -130,7 +146,8 @@ internal sealed class PartitionPosition
 
     public static PartitionPosition FromGroup(TopicPartition partition) => new(partition, PositionStage.Committed);
 
-    public static PartitionPosition At(TopicPartition partition, long timestamp) => new(partition, PositionStage.Timestamp) { Timestamp = timestamp };
+    public static PartitionPosition At(TopicPartition partition, long timestamp) =>
+        new(partition, PositionStage.Timestamp) { Timestamp = timestamp };
 
     public static PartitionPosition At(TopicPartition partition, CommittedOffset offset)
     {
@@ -139,7 +156,10 @@ internal sealed class PartitionPosition
         return position;
     }
 
-    /// <summary>Creates a replacement for a position. Records that were returned but not processed yet still count as unprocessed.</summary>
+    /// <summary>
+    /// Creates a replacement for a position. Records that were returned but not processed yet still count as
+    /// unprocessed.
+    /// </summary>
     public static PartitionPosition CreateReplacement(PartitionPosition before, CommittedOffset offset)
     {
         var position = At(before.Partition, offset);
@@ -157,7 +177,8 @@ internal sealed class PartitionPosition
 
     public void SetOffset(long offset, int epoch)
     {
-        // Move the processed offset only if no returned record is unprocessed. An offset reset must not mark such records as processed.
+        // Move the processed offset only if no returned record is unprocessed. An offset reset must not mark such
+        // records as processed.
         if (ProcessedOffset == ReturnedOffset)
         {
             ProcessedOffset = offset;

@@ -10,7 +10,8 @@ internal sealed class SharedResponse(Answer<FetchResponse> response, FetchMemory
 
     public FetchResponse Message => response.Message;
 
-    public long RecordBytes => Message.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length));
+    public long RecordBytes =>
+        Message.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length));
 
     public void AddReference() => Interlocked.Increment(ref _referenceCount);
 

@@ -6,20 +6,27 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// Membership in a group of the newer protocol (KIP-848). The coordinator computes the assignments, and sends them in heartbeat responses.
+/// Membership in a group of the newer protocol (KIP-848). The coordinator computes the assignments, and sends them in
+/// heartbeat responses.
 /// </summary>
 /// <remarks>
-/// Members do not wait for each other. A member revokes the partitions that the coordinator wants to move, reports that, and receives partitions that
-/// other members have revoked. The member epoch identifies the assignment that it has reached.
+/// Members do not wait for each other. A member revokes the partitions that the coordinator wants to move, reports
+/// that, and receives partitions that other members have revoked. The member epoch identifies the assignment that it
+/// has reached.
 /// </remarks>
 internal sealed partial class ConsumerGroupMember(
-    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, PollTracker polls, Action notifyReader) : IGroupMember
+    ClusterLink cluster,
+    CoordinatorConnection coordinator,
+    ConsumerOptions options,
+    PollTracker polls,
+    Action notifyReader) : IGroupMember
 {
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
     private const int StaticLeaveEpoch = -2;
 
-    private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
+    private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(
+        cluster.Closing);
     private readonly SemaphoreSlim _heartbeatSignal = new(0);
     private readonly string _memberId = Guid.NewGuid().ToString();
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
@@ -30,7 +37,9 @@ internal sealed partial class ConsumerGroupMember(
     private volatile bool _mustJoin = true;
     private volatile bool _isLost;
 
-    /// <summary>Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.</summary>
+    /// <summary>
+    /// Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.
+    /// </summary>
     private volatile bool _mayBeRegistered;
     private Task _heartbeats = Task.CompletedTask;
 
@@ -42,7 +51,8 @@ internal sealed partial class ConsumerGroupMember(
 
     public bool IsLost => _isLost;
 
-    public async Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
+    public async Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(
+        IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         _mustJoin = false;
         _topics = topics;
@@ -68,7 +78,8 @@ internal sealed partial class ConsumerGroupMember(
             await Task.WhenAny(target, _heartbeats).WaitAsync(_leaving.Token).ConfigureAwait(false);
             if (!target.IsCompleted)
             {
-                // The group has removed this member. Heartbeats have stopped, so no assignment will arrive: join again in the next round.
+                // The group has removed this member. Heartbeats have stopped, so no assignment will arrive: join again
+                // in the next round.
                 _isLost = true;
                 _mustJoin = true;
                 return null;
@@ -109,10 +120,12 @@ internal sealed partial class ConsumerGroupMember(
         await SendLeaveAsync(epoch, cancellation).ConfigureAwait(false);
     }
 
-    private static TaskCompletionSource<IReadOnlyCollection<TopicPartition>> CreatePendingAssignment() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<IReadOnlyCollection<TopicPartition>> CreatePendingAssignment() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
-    /// Sends heartbeats with the changed fields until the member is removed or leaves. Permanent errors are thrown by <see cref="JoinAsync"/>.
+    /// Sends heartbeats with the changed fields until the member is removed or leaves. Permanent errors are thrown by
+    /// <see cref="JoinAsync"/>.
     /// </summary>
     private async Task SendHeartbeatsAsync()
     {
@@ -144,7 +157,8 @@ internal sealed partial class ConsumerGroupMember(
 
                 var current = new SentState(_topics, _owned);
                 _mayBeRegistered = true;
-                using var response = await coordinator.RequestAsync(ConnectionUse.Group, CreateHeartbeatRequest(current, reported), stopping).ConfigureAwait(false);
+                using var response = await coordinator.RequestAsync(
+                    ConnectionUse.Group, CreateHeartbeatRequest(current, reported), stopping).ConfigureAwait(false);
                 if (response.Message.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
                 {
                     MarkRemoved();
@@ -152,15 +166,18 @@ internal sealed partial class ConsumerGroupMember(
                 }
 
                 ThrowIfRejected(response.Message);
-                _generation = new MemberGeneration(response.Message.MemberId ?? _memberId, response.Message.MemberEpoch);
+                _generation = new MemberGeneration(
+                    response.Message.MemberId ?? _memberId, response.Message.MemberEpoch);
                 reported = current;
                 attempt = 0;
                 interval = TimeSpan.FromMilliseconds(response.Message.HeartbeatIntervalMs);
                 var assigned = response.Message.Assignment?.TopicPartitions
-                    .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition)).ToHashSet();
+                    .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition))
+                    .ToHashSet();
                 // The coordinator repeats an assignment until this member has reported it.
                 var isNew = assigned is not null && accepted?.SetEquals(assigned) != true;
-                if (isNew && await TryAcceptAssignmentAsync(response.Message.Assignment!, stopping).ConfigureAwait(false))
+                if (isNew
+                    && await TryAcceptAssignmentAsync(response.Message.Assignment!, stopping).ConfigureAwait(false))
                 {
                     accepted = assigned;
                 }
@@ -181,7 +198,8 @@ internal sealed partial class ConsumerGroupMember(
                 reported = default;
             }
 
-            await ((Task)_heartbeatSignal.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)_heartbeatSignal.WaitAsync(interval, stopping))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -191,13 +209,15 @@ internal sealed partial class ConsumerGroupMember(
         if (error is NotSupportedException)
         {
             var advice = $"Leave {nameof(ConsumerOptions.GroupProtocol)} at {GroupProtocol.Classic}.";
-            error = new NotSupportedException($"This cluster does not serve groups of the newer protocol (KIP-848). {advice}", error);
+            error = new NotSupportedException(
+                $"This cluster does not serve groups of the newer protocol (KIP-848). {advice}", error);
         }
 
         _targetAssignment.TrySetException(error);
     }
 
-    private readonly record struct SentState(IReadOnlyCollection<string>? Topics, IReadOnlyCollection<TopicPartition>? Owned);
+    private readonly record struct SentState(
+        IReadOnlyCollection<string>? Topics, IReadOnlyCollection<TopicPartition>? Owned);
 
     private ConsumerGroupHeartbeatRequest CreateHeartbeatRequest(SentState current, SentState reported)
     {
@@ -237,14 +257,16 @@ internal sealed partial class ConsumerGroupMember(
         return request;
     }
 
-    private ConsumerGroupHeartbeatRequest.TopicPartitionsStruct ToOwnedTopic(IGrouping<string, TopicPartition> topic) => new()
-    {
-        TopicId = cluster.View.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty,
-        Partitions = [.. topic.Select(partition => partition.Partition)],
-    };
+    private ConsumerGroupHeartbeatRequest.TopicPartitionsStruct ToOwnedTopic(IGrouping<string, TopicPartition> topic) =>
+        new()
+        {
+            TopicId = cluster.View.Topics.GetValueOrDefault(topic.Key)?.Id ?? Guid.Empty,
+            Partitions = [.. topic.Select(partition => partition.Partition)],
+        };
 
     /// <returns>False when the coordinator knows a topic that this client does not know yet.</returns>
-    private async Task<bool> TryAcceptAssignmentAsync(ConsumerGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
+    private async Task<bool> TryAcceptAssignmentAsync(
+        ConsumerGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
     {
         var names = GetTopicNamesById();
         if (assignment.TopicPartitions.Exists(topic => !names.ContainsKey(topic.TopicId)))
@@ -258,7 +280,8 @@ internal sealed partial class ConsumerGroupMember(
         }
 
         var target = assignment.TopicPartitions.SelectMany(
-            topic => topic.Partitions.Select(partition => new TopicPartition(names[topic.TopicId], partition))).ToList();
+            topic =>
+                topic.Partitions.Select(partition => new TopicPartition(names[topic.TopicId], partition))).ToList();
         Assigned(_logger, coordinator.Group, _generation.Generation, string.Join(", ", target));
         if (!_targetAssignment.TrySetResult(target))
         {
@@ -273,14 +296,16 @@ internal sealed partial class ConsumerGroupMember(
     }
 
     private Dictionary<Guid, string> GetTopicNamesById() =>
-        cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty).ToDictionary(topic => topic.Id, topic => topic.Name);
+        cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty)
+            .ToDictionary(topic => topic.Id, topic => topic.Name);
 
     private void ThrowIfRejected(ConsumerGroupHeartbeatResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
             throw new ClientException(
-                response.ErrorCode, $"The group '{coordinator.Group}' refuses this member: {response.ErrorMessage ?? response.ErrorCode.ToString()}");
+                response.ErrorCode,
+                $"The group '{coordinator.Group}' refuses this member: {response.ErrorMessage ?? response.ErrorCode.ToString()}");
         }
     }
 
@@ -329,7 +354,8 @@ internal sealed partial class ConsumerGroupMember(
                 MemberEpoch = epoch,
                 InstanceId = options.InstanceId
             };
-            using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, timeout.Token).ConfigureAwait(false);
+            using var response =
+                await coordinator.RequestAsync(ConnectionUse.Group, request, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (Errors.IsLostConnection(e)
             || e is ClientException or OperationCanceledException or ObjectDisposedException or NotSupportedException)
@@ -338,7 +364,9 @@ internal sealed partial class ConsumerGroupMember(
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "Group {Group}, member epoch {Epoch}: this member is to read {Partitions}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Group {Group}, member epoch {Epoch}: this member is to read {Partitions}")]
     private static partial void Assigned(ILogger logger, string group, int epoch, string partitions);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "Group {Group}: {Reason}")]

@@ -4,19 +4,27 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Finds the coordinator of a group or transactional id, and sends requests to it. The coordinator may change at any time.</summary>
-internal sealed partial class CoordinatorConnection(ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
+/// <summary>
+/// Finds the coordinator of a group or transactional id, and sends requests to it. The coordinator may change at any
+/// time.
+/// </summary>
+internal sealed partial class CoordinatorConnection(
+    ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
 {
     private const int UnknownBroker = -1;
 
-    /// <summary>Lookups that fail in a row before a warning. An election, or the creation of the coordinators' topic, takes fewer.</summary>
+    /// <summary>
+    /// Lookups that fail in a row before a warning. An election, or the creation of the coordinators' topic, takes
+    /// fewer.
+    /// </summary>
     private const int FailedLookupsBeforeWarning = 30;
 
     private volatile int _coordinatorId = UnknownBroker;
     private int _failedLookups;
 
     /// <summary>
-    /// How long a closing consumer waits for the coordinator's first response. A live broker responds at once, and an unreachable machine never does.
+    /// How long a closing consumer waits for the coordinator's first response. A live broker responds at once, and an
+    /// unreachable machine never does.
     /// </summary>
     public static TimeSpan ResponseTimeout { get; } = TimeSpan.FromSeconds(5);
 
@@ -25,7 +33,8 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     /// <summary>Whether the coordinator was found, so that it may have received a request.</summary>
     public bool IsFound => _coordinatorId != UnknownBroker;
 
-    private string Subject => kind == CoordinatorKind.Group ? $"the group '{group}'" : $"the transactional id '{group}'";
+    private string Subject =>
+        kind == CoordinatorKind.Group ? $"the group '{group}'" : $"the transactional id '{group}'";
 
     /// <summary>Makes the next request look up the coordinator again.</summary>
     public void MarkUnknown() => _coordinatorId = UnknownBroker;
@@ -38,7 +47,8 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     {
         var broker = await LocateAsync(cancellation).ConfigureAwait(false);
         var key = (ApiKey)ApiCatalog.KeyOf(request);
-        return await cluster.RequestAsync<T>(broker, use, key, request, cancellation, timeout, lane).ConfigureAwait(false);
+        return await cluster.RequestAsync<T>(broker, use, key, request, cancellation, timeout, lane)
+            .ConfigureAwait(false);
     }
 
     /// <summary>The newest version of an API that the coordinator and this client know.</summary>
@@ -46,13 +56,14 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     public async Task<short> GetApiVersionAsync(ApiKey key, CancellationToken cancellation)
     {
         var broker = await LocateAsync(cancellation).ConfigureAwait(false);
-        var connection = await cluster.ConnectAsync(broker, ConnectionUse.Group, cancellation, lane).ConfigureAwait(false);
+        var connection =
+            await cluster.ConnectAsync(broker, ConnectionUse.Group, cancellation, lane).ConfigureAwait(false);
         return connection.VersionOf(key);
     }
 
     /// <summary>
-    /// Like <see cref="RequestAsync"/>, for a request that waits for other members. Watches for a new coordinator, because an unreachable one
-    /// would block for minutes.
+    /// Like <see cref="RequestAsync"/>, for a request that waits for other members. Watches for a new coordinator,
+    /// because an unreachable one would block for minutes.
     /// </summary>
     /// <param name="checkInterval">How often to check whether the coordinator has changed.</param>
     /// <exception cref="IOException">Another broker is the coordinator now.</exception>
@@ -90,7 +101,9 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
         return await pending.ConfigureAwait(false);
     }
 
-    /// <summary>Retries a call after temporary errors, until the call timeout. Other errors are thrown at once.</summary>
+    /// <summary>
+    /// Retries a call after temporary errors, until the call timeout. Other errors are thrown at once.
+    /// </summary>
     public async Task<T> RetryAsync<T>(Func<Task<T>> call, CancellationToken cancellation)
     {
         var start = cluster.Options.Time.GetTimestamp();
@@ -108,7 +121,10 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
                 if (cluster.Options.Time.GetElapsedTime(start) >= cluster.Options.CallTimeout)
                 {
                     throw e as ClientException
-                        ?? new ClientException(ErrorCode.NetworkException, $"The coordinator of {Subject} does not respond: {e.Message}", e);
+                        ?? new ClientException(
+                            ErrorCode.NetworkException,
+                            $"The coordinator of {Subject} does not respond: {e.Message}",
+                            e);
                 }
 
                 await cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);
@@ -145,7 +161,8 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     private async Task<int> FindCoordinatorAsync(CancellationToken cancellation)
     {
         var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, CoordinatorKeys = [group] };
-        using var response = await cluster.QueryAnyAsync<FindCoordinatorResponse>(ApiKey.FindCoordinator, request, cancellation)
+        using var response = await cluster.QueryAnyAsync<FindCoordinatorResponse>(
+            ApiKey.FindCoordinator, request, cancellation)
             .ConfigureAwait(false);
         var found = response.Message.Coordinators.Single();
         if (found.ErrorCode != ErrorCode.CoordinatorNotAvailable)

@@ -5,7 +5,9 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>A consumer's member id and generation. Replaced as a whole, so that no request mixes old and new values.</summary>
+/// <summary>
+/// A consumer's member id and generation. Replaced as a whole, so that no request mixes old and new values.
+/// </summary>
 /// <param name="Generation">-1 for no member.</param>
 internal sealed record MemberGeneration(string MemberId, int Generation)
 {
@@ -20,7 +22,9 @@ internal sealed class PollTracker
     /// <summary>Counts the calls for records. Written only by the reader.</summary>
     public long Reads;
 
-    /// <summary>Whether the reader is waiting for records. That time does not count towards the maximum poll interval.</summary>
+    /// <summary>
+    /// Whether the reader is waiting for records. That time does not count towards the maximum poll interval.
+    /// </summary>
     public bool IsWaiting
     {
         get => _isWaiting;
@@ -30,16 +34,22 @@ internal sealed class PollTracker
 
 /// <summary>Membership in a group of the classic protocol: joins, sends heartbeats, and leaves.</summary>
 /// <remarks>
-/// The reader decides when to join, after it has revoked the partitions that it must. The rest runs in the background: the reader continues with the
-/// partitions that it keeps, and heartbeats are sent while the application processes a record.
+/// The reader decides when to join, after it has revoked the partitions that it must. The rest runs in the background:
+/// the reader continues with the partitions that it keeps, and heartbeats are sent while the application processes a
+/// record.
 /// </remarks>
 internal sealed partial class GroupMember(
-    ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, PollTracker polls, Action notifyReader)
+    ClusterLink cluster,
+    CoordinatorConnection coordinator,
+    ConsumerOptions options,
+    PollTracker polls,
+    Action notifyReader)
     : IGroupMember
 {
     private static readonly TimeSpan MaxHeartbeatTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
+    private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(
+        cluster.Closing);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
     private readonly GroupLeader _leader = new(cluster, options);
     private volatile MemberGeneration _generation = MemberGeneration.None;
@@ -59,7 +69,8 @@ internal sealed partial class GroupMember(
 
     public bool IsLost => _isLost;
 
-    public Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
+    public Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(
+        IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         var joining = JoinWithRetriesAsync(topics, owned);
         _joining = joining;
@@ -80,8 +91,8 @@ internal sealed partial class GroupMember(
     public async Task LeaveAsync(CancellationToken cancellation)
     {
         await _leaving.CancelAsync().ConfigureAwait(false);
-        // Wait for the join, which may still deliver a member id. Without leaving under that id, the group would wait for it
-        // until its session expires.
+        // Wait for the join, which may still deliver a member id. Without leaving under that id, the group would wait
+        // for it until its session expires.
         await _joining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopHeartbeatsAsync().ConfigureAwait(false);
         await SendLeaveAsync("The consumer was closed.", cancellation).ConfigureAwait(false);
@@ -93,7 +104,8 @@ internal sealed partial class GroupMember(
         await StopHeartbeatsAsync().ConfigureAwait(false);
         if (_isLost && owned.Count > 0)
         {
-            // The member was removed after the reader had last looked. The reader must drop its positions first: others may have read on.
+            // The member was removed after the reader had last looked. The reader must drop its positions first: others
+            // may have read on.
             return null;
         }
 
@@ -153,10 +165,17 @@ internal sealed partial class GroupMember(
 
         try
         {
-            var request = new LeaveGroupRequest { GroupId = coordinator.Group, Members = [new() { MemberId = member.MemberId, Reason = reason }] };
-            using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
+            var request = new LeaveGroupRequest
+            {
+                GroupId = coordinator.Group,
+                Members = [new() { MemberId = member.MemberId, Reason = reason }],
+            };
+            using var response =
+                await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
         }
-        catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e)
+            when (Errors.IsLostConnection(e)
+                || e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
             // The member's session then ends by itself.
             Retried(_logger, coordinator.Group, e.Message);
@@ -164,7 +183,8 @@ internal sealed partial class GroupMember(
     }
 
     /// <returns>Null if the member must join again at once.</returns>
-    private async Task<List<TopicPartition>?> TryJoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
+    private async Task<List<TopicPartition>?> TryJoinAsync(
+        IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         var request = CreateJoinRequest(topics, owned);
         using var joined = await SendJoinAsync(request).ConfigureAwait(false);
@@ -205,7 +225,8 @@ internal sealed partial class GroupMember(
         return GroupMessages.DecodeAssignment(synced.Message.Assignment);
     }
 
-    private JoinGroupRequest CreateJoinRequest(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
+    private JoinGroupRequest CreateJoinRequest(
+        IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         var (memberId, generation) = _generation;
         var protocols = new List<JoinGroupRequest.JoinGroupRequestProtocol>();
@@ -239,8 +260,8 @@ internal sealed partial class GroupMember(
     }
 
     /// <summary>
-    /// Joins without a member id. The group issues an id and then waits for that member, so a consumer that closes meanwhile still needs
-    /// the response to leave.
+    /// Joins without a member id. The group issues an id and then waits for that member, so a consumer that closes
+    /// meanwhile still needs the response to leave.
     /// </summary>
     private async Task<Wire.Answer<JoinGroupResponse>> JoinWithoutMemberIdAsync(JoinGroupRequest request)
     {
@@ -256,9 +277,11 @@ internal sealed partial class GroupMember(
         }
     }
 
-    private Task<Wire.Answer<T>> SendRebalanceRequestAsync<T>(IRequestMessage<T> request, CancellationToken cancellation)
+    private Task<Wire.Answer<T>> SendRebalanceRequestAsync<T>(
+        IRequestMessage<T> request, CancellationToken cancellation)
         where T : IResponseMessage =>
-        coordinator.RequestLongPollAsync(request, options.MaxPollInterval + cluster.Options.RequestTimeout, options.HeartbeatInterval, cancellation);
+        coordinator.RequestLongPollAsync(
+            request, options.MaxPollInterval + cluster.Options.RequestTimeout, options.HeartbeatInterval, cancellation);
 
     /// <returns>False when the member has to join again at once.</returns>
     /// <exception cref="ClientException">It cannot join.</exception>
@@ -291,7 +314,9 @@ internal sealed partial class GroupMember(
         var pause = options.HeartbeatInterval;
         var retryBackoff = Min(cluster.Options.RetryBackoffMax, pause);
         // Retry after every error, because the session expires without heartbeats.
-        return SupervisedLoop.Restarts(OnHeartbeatFailed).WithBackoff(retryBackoff, retryBackoff, cluster.Options.Time).RunAsync(SendHeartbeatsAsync, stopping);
+        return SupervisedLoop.Restarts(OnHeartbeatFailed)
+            .WithBackoff(retryBackoff, retryBackoff, cluster.Options.Time)
+            .RunAsync(SendHeartbeatsAsync, stopping);
 
         void OnHeartbeatFailed(Exception error, TimeSpan _)
         {
@@ -313,7 +338,8 @@ internal sealed partial class GroupMember(
                 else if (cluster.Options.Time.GetElapsedTime(readAt) > options.MaxWork)
                 {
                     TooSlow(_logger, coordinator.Group, options.MaxWork);
-                    await SendLeaveAsync("The application works for longer than max.poll.interval.ms.", stopping).ConfigureAwait(false);
+                    await SendLeaveAsync("The application works for longer than max.poll.interval.ms.", stopping)
+                        .ConfigureAwait(false);
                     MarkRemoved();
                     return;
                 }
@@ -326,7 +352,8 @@ internal sealed partial class GroupMember(
                     GroupInstanceId = options.InstanceId
                 };
                 var timeout = Min(cluster.Options.RequestTimeout, MaxHeartbeatTimeout);
-                using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, stopping, timeout).ConfigureAwait(false);
+                using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, stopping, timeout)
+                    .ConfigureAwait(false);
                 if (!HandleHeartbeatResult(response.Message.ErrorCode))
                 {
                     MarkRemoved();
@@ -386,7 +413,9 @@ internal sealed partial class GroupMember(
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "Group {Group}, generation {Generation}: this member reads {Partitions}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Group {Group}, generation {Generation}: this member reads {Partitions}")]
     private static partial void Joined(ILogger logger, string group, int generation, string partitions);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "Group {Group}: {Reason}")]

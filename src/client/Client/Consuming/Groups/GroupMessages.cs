@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>
-/// Encodes the subscriptions and assignments that members exchange through the coordinator: an int16 version, then the message. Uses the same
-/// versions as the Java client.
+/// Encodes the subscriptions and assignments that members exchange through the coordinator: an int16 version, then the
+/// message. Uses the same versions as the Java client.
 /// </summary>
 internal static class GroupMessages
 {
@@ -16,7 +16,11 @@ internal static class GroupMessages
 
     /// <param name="owned">The partitions that the member still owns.</param>
     public static byte[] EncodeSubscription(
-        IEnumerable<string> topics, byte[]? userData, IEnumerable<TopicPartition> owned, int generation, string? rack) =>
+        IEnumerable<string> topics,
+        byte[]? userData,
+        IEnumerable<TopicPartition> owned,
+        int generation,
+        string? rack) =>
         EncodeWithVersion(new ConsumerProtocolSubscription
         {
             Topics = [.. topics.Order(StringComparer.Ordinal)],
@@ -35,10 +39,12 @@ internal static class GroupMessages
         });
 
     /// <exception cref="InvalidDataException">The subscription is malformed.</exception>
-    public static MemberSubscription DecodeSubscription(string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
+    public static MemberSubscription DecodeSubscription(
+        string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
     {
         // Some libraries claim a newer version and leave its fields out. Version 0 is a prefix of all others.
-        if (!TryReadSubscription(subscription, ReadVersion(subscription), out var decoded) && !TryReadSubscription(subscription, 0, out decoded))
+        if (!TryReadSubscription(subscription, ReadVersion(subscription), out var decoded)
+            && !TryReadSubscription(subscription, 0, out decoded))
         {
             throw new InvalidDataException("A member's subscription cannot be read.");
         }
@@ -50,24 +56,26 @@ internal static class GroupMessages
             UserData = decoded.UserData,
             Owned =
             [
-                .. decoded.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+                .. decoded.OwnedPartitions.SelectMany(
+                    topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
             ],
             Generation = decoded.GenerationId,
         };
     }
 
-    public static byte[] EncodeAssignment(IEnumerable<TopicPartition> partitions) => EncodeWithVersion(new ConsumerProtocolAssignment
-    {
-        AssignedPartitions =
-        [
-            .. partitions.GroupBy(partition => partition.Topic)
-                .Select(topic => new ConsumerProtocolAssignment.TopicPartition
-                {
-                    Topic = topic.Key,
-                    Partitions = [.. topic.Select(partition => partition.Partition)]
-                }),
-        ],
-    });
+    public static byte[] EncodeAssignment(IEnumerable<TopicPartition> partitions) =>
+        EncodeWithVersion(new ConsumerProtocolAssignment
+        {
+            AssignedPartitions =
+            [
+                .. partitions.GroupBy(partition => partition.Topic)
+                    .Select(topic => new ConsumerProtocolAssignment.TopicPartition
+                    {
+                        Topic = topic.Key,
+                        Partitions = [.. topic.Select(partition => partition.Partition)]
+                    }),
+            ],
+        });
 
     /// <exception cref="InvalidDataException">The assignment is malformed.</exception>
     public static List<TopicPartition> DecodeAssignment(ReadOnlyMemory<byte> assignment)
@@ -84,10 +92,15 @@ internal static class GroupMessages
             throw new InvalidDataException("The assignment of the group's leader cannot be read.");
         }
 
-        return [.. decoded.AssignedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))];
+        return
+        [
+            .. decoded.AssignedPartitions.SelectMany(
+                topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))),
+        ];
     }
 
-    private static bool TryReadSubscription(ReadOnlyMemory<byte> subscription, short version, [NotNullWhen(true)] out ConsumerProtocolSubscription? decoded)
+    private static bool TryReadSubscription(
+        ReadOnlyMemory<byte> subscription, short version, [NotNullWhen(true)] out ConsumerProtocolSubscription? decoded)
     {
         var reader = new ProtocolReader(subscription[sizeof(short)..]);
         return ConsumerProtocolSubscription.TryRead(ref reader, Math.Min(version, Version), out decoded);
@@ -103,5 +116,6 @@ internal static class GroupMessages
         return BinaryPrimitives.ReadInt16BigEndian(bytes.Span);
     }
 
-    private static byte[] EncodeWithVersion(IMessage message) => MessageBuffer.Encode(message, Version, prefix: Version);
+    private static byte[] EncodeWithVersion(IMessage message) =>
+        MessageBuffer.Encode(message, Version, prefix: Version);
 }

@@ -19,10 +19,12 @@ internal interface IGroupMember
     /// <summary>Takes part in a rebalance, however long it takes.</summary>
     /// <param name="owned">What this member still reads.</param>
     /// <returns>
-    /// The new assignment. Null if the member was removed from the group meanwhile: it must then revoke all partitions before it joins again.
+    /// The new assignment. Null if the member was removed from the group meanwhile: it must then revoke all partitions
+    /// before it joins again.
     /// </returns>
     /// <exception cref="ClientException">The group refuses this member.</exception>
-    Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned);
+    Task<IReadOnlyCollection<TopicPartition>?> JoinAsync(
+        IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned);
 
     /// <summary>Triggers a rebalance, if the protocol lets members do so.</summary>
     void Rejoin();

@@ -6,7 +6,8 @@ namespace Milena.Client;
 /// <remarks>Only the consumer's steps change it. Commits read it from any thread.</remarks>
 /// <param name="coordinator">Null for a consumer without a group.</param>
 /// <param name="changed">Called when the member needs a step.</param>
-internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coordinator, ConsumerOptions options, PollTracker polls, Action changed)
+internal sealed class Membership(
+    ClusterLink cluster, CoordinatorConnection? coordinator, ConsumerOptions options, PollTracker polls, Action changed)
 {
     private volatile Task<IReadOnlyCollection<TopicPartition>?>? _join;
     private IReadOnlyCollection<string> _joinedTopics = [];
@@ -19,9 +20,13 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     /// <summary>Whether a join has started whose result has not been taken yet.</summary>
     public bool IsJoining => _join is not null;
 
-    /// <summary>This consumer's identity in its group. A member that was removed from the group reports a generation that no group has.</summary>
+    /// <summary>
+    /// This consumer's identity in its group. A member that was removed from the group reports a generation that no
+    /// group has.
+    /// </summary>
     /// <remarks>
-    /// With generation -1, the group would accept the transaction's offsets unchecked, even for partitions that other members now read.
+    /// With generation -1, the group would accept the transaction's offsets unchecked, even for partitions that other
+    /// members now read.
     /// </remarks>
     public ConsumerGroupMetadata? Metadata
     {
@@ -40,16 +45,20 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
         }
     }
 
-    /// <summary>The member in whose name offsets are committed. A consumer that assigns its partitions itself has none.</summary>
+    /// <summary>
+    /// The member in whose name offsets are committed. A consumer that assigns its partitions itself has none.
+    /// </summary>
     /// <exception cref="CommitFailedException">
-    /// The member was removed from the group. An empty group would still accept its offsets, although later members may have committed higher ones.
+    /// The member was removed from the group. An empty group would still accept its offsets, although later members may
+    /// have committed higher ones.
     /// </exception>
     public MemberGeneration GetGenerationForCommit() => Member?.Place switch
     {
         null => MemberGeneration.None,
         { Generation: >= 0 } place => place,
         _ => throw new CommitFailedException(
-            ErrorCode.UnknownMemberId, $"Offsets of the group '{Group}' are not committed, because this consumer has lost its place in it."),
+            ErrorCode.UnknownMemberId,
+            $"Offsets of the group '{Group}' are not committed, because this consumer has lost its place in it."),
     };
 
     /// <summary>Creates the member, if the consumer has a group and no member yet.</summary>
@@ -102,7 +111,10 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
         return ended;
     }
 
-    /// <summary>Waits for the join that is under way now. It may have begun while the group's rejection of a commit was on its way.</summary>
+    /// <summary>
+    /// Waits for the join that is under way now. It may have begun while the group's rejection of a commit was on its
+    /// way.
+    /// </summary>
     public async Task AwaitJoinAsync(CancellationToken cancellation)
     {
         if (_join is Task join)
@@ -114,7 +126,10 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
         cancellation.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Call it before the last commit. That commit may wait for a join under way, but must leave time to leave the group.</summary>
+    /// <summary>
+    /// Call it before the last commit. That commit may wait for a join under way, but must leave time to leave the
+    /// group.
+    /// </summary>
     public void LimitJoinWait() => _join = _join?.WaitAsync(cluster.Options.RequestTimeout / 2, options.GivenUp);
 
     /// <summary>Forgets the member and its join. The caller then makes the member leave.</summary>

@@ -4,8 +4,14 @@ using Milena.Protocol;
 namespace Milena.Client;
 
 /// <summary>Commits and fetches a group's offsets.</summary>
-/// <param name="getGeneration">Returns this consumer's member id and generation. Called each time a request is sent.</param>
-internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, Func<MemberGeneration> getGeneration)
+/// <param name="getGeneration">
+/// Returns this consumer's member id and generation. Called each time a request is sent.
+/// </param>
+internal sealed class OffsetCommitter(
+    ClusterLink cluster,
+    CoordinatorConnection coordinator,
+    ConsumerOptions options,
+    Func<MemberGeneration> getGeneration)
 {
     /// <summary>From this version on a request may name several groups, and has another shape for it.</summary>
     private const short FirstVersionWithBatchedGroups = 8;
@@ -15,12 +21,15 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     /// <param name="Topics">The topics whose offsets were requested. Topics that seemed deleted are left out.</param>
     public sealed record Found(Dictionary<TopicPartition, CommittedOffset> Offsets, IReadOnlyCollection<string> Topics)
     {
-        /// <summary>The partitions whose offset a <see cref="Replay"/> has chosen, and so is still to be committed.</summary>
+        /// <summary>
+        /// The partitions whose offset a <see cref="Replay"/> has chosen, and so is still to be committed.
+        /// </summary>
         public HashSet<TopicPartition> Moved { get; } = [];
     }
 
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
-    public async Task<Found> FetchOffsetsAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
+    public async Task<Found> FetchOffsetsAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
         return await coordinator.RetryAsync(
             async () =>
@@ -38,13 +47,21 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
             cancellation).ConfigureAwait(false);
     }
 
-    /// <returns>The offsets that were committed. Topics that were deleted, or deleted and created again, are left out.</returns>
-    /// <param name="readFrom">The id of the topic that each offset belongs to; empty for the topic that has the name now.</param>
+    /// <returns>
+    /// The offsets that were committed. Topics that were deleted, or deleted and created again, are left out.
+    /// </returns>
+    /// <param name="readFrom">
+    /// The id of the topic that each offset belongs to; empty for the topic that has the name now.
+    /// </param>
     /// <param name="mayRetry">Whether to try again until <see cref="ClientOptions.CallTimeout"/>.</param>
-    /// <exception cref="CommitFailedException">This member was removed from the group, and other members may read the same records.</exception>
+    /// <exception cref="CommitFailedException">
+    /// This member was removed from the group, and other members may read the same records.
+    /// </exception>
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
     public async Task<Dictionary<TopicPartition, CommittedOffset>> CommitAsync(
-        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, IReadOnlyDictionary<TopicPartition, Guid> readFrom, bool mayRetry,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        IReadOnlyDictionary<TopicPartition, Guid> readFrom,
+        bool mayRetry,
         CancellationToken cancellation)
     {
         var expectedTopicIds = readFrom.Where(pair => pair.Value != Guid.Empty).ToDictionary();
@@ -91,10 +108,16 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
         }
     }
 
-    /// <summary>The partitions whose topic has another id now. The coordinator is asked, because another broker may not know it yet.</summary>
-    /// <param name="readFrom">The id of the topic that each partition was read from; empty where it is not known.</param>
+    /// <summary>
+    /// The partitions whose topic has another id now. The coordinator is asked, because another broker may not know it
+    /// yet.
+    /// </summary>
+    /// <param name="readFrom">
+    /// The id of the topic that each partition was read from; empty where it is not known.
+    /// </param>
     /// <exception cref="ClientException">The group does not respond.</exception>
-    public Task<List<TopicPartition>> FindRecreatedAsync(IReadOnlyDictionary<TopicPartition, Guid> readFrom, CancellationToken cancellation)
+    public Task<List<TopicPartition>> FindRecreatedAsync(
+        IReadOnlyDictionary<TopicPartition, Guid> readFrom, CancellationToken cancellation)
     {
         var known = readFrom.Where(pair => pair.Value != Guid.Empty).ToList();
         if (known.Count == 0)
@@ -112,8 +135,10 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
                 AllowAutoTopicCreation = false,
                 Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })],
             };
-            using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
-            var currentIds = response.Message.Topics.Where(topic => topic.Name is not null && topic.TopicId != Guid.Empty)
+            using var response =
+                await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
+            var currentIds = response.Message.Topics.Where(
+                topic => topic.Name is not null && topic.TopicId != Guid.Empty)
                 .ToDictionary(topic => topic.Name!, topic => topic.TopicId);
             return known
                 .Where(pair => currentIds.TryGetValue(pair.Key.Topic, out var currentId) && currentId != pair.Value)
@@ -123,7 +148,8 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     }
 
     /// <returns>Without topics that are deleted.</returns>
-    private async Task<Dictionary<string, Guid>> ResolveTopicIdsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
+    private async Task<Dictionary<string, Guid>> ResolveTopicIdsAsync(
+        IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {
         var topics = new Dictionary<string, Guid>();
         foreach (var topic in partitions.Select(partition => partition.Topic).Distinct())
@@ -142,7 +168,8 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     {
         var request = new OffsetFetchRequest
         {
-            // A committed transaction may not have reached the group coordinator yet. With the older offsets, its records would be processed twice.
+            // A committed transaction may not have reached the group coordinator yet. With the older offsets, its
+            // records would be processed twice.
             RequireStable = true,
             Groups =
             [
@@ -151,23 +178,30 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
                     GroupId = coordinator.Group,
                     Topics =
                     [
-                        .. partitions.GroupBy(partition => partition.Topic).Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
-                        {
-                            Name = topic.Key, TopicId = topics[topic.Key], PartitionIndexes = [.. topic.Select(partition => partition.Partition)],
-                        }),
+                        .. partitions.GroupBy(partition => partition.Topic).Select(
+                            topic => new OffsetFetchRequest.OffsetFetchRequestTopics
+                            {
+                                Name = topic.Key,
+                                TopicId = topics[topic.Key],
+                                PartitionIndexes = [.. topic.Select(partition => partition.Partition)],
+                            }),
                     ],
                 },
             ],
         };
-        if (await coordinator.GetApiVersionAsync(ApiKey.OffsetFetch, cancellation).ConfigureAwait(false) < FirstVersionWithBatchedGroups)
+        if (await coordinator.GetApiVersionAsync(ApiKey.OffsetFetch, cancellation).ConfigureAwait(false)
+            < FirstVersionWithBatchedGroups)
         {
-            throw new NotSupportedException("The broker is older than Kafka 3.0, whose groups this client does not serve.");
+            throw new NotSupportedException(
+                "The broker is older than Kafka 3.0, whose groups this client does not serve.");
         }
 
-        using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
+        using var response =
+            await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
         var found = response.Message.Groups.Single();
         ThrowIfFailed(found.ErrorCode, "asked for");
-        if (found.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.ErrorCode == ErrorCode.UnknownTopicId)))
+        if (found.Topics.Exists(
+            topic => topic.Partitions.Exists(partition => partition.ErrorCode == ErrorCode.UnknownTopicId)))
         {
             // Refresh the metadata, so that the next attempt names the topic that exists now.
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
@@ -198,7 +232,9 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     }
 
     private async Task SendOffsetCommitAsync(
-        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<string, Guid> topics, CancellationToken cancellation)
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        Dictionary<string, Guid> topics,
+        CancellationToken cancellation)
     {
         var (member, generation) = getGeneration();
         var request = new OffsetCommitRequest
@@ -210,24 +246,29 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
             GroupInstanceId = generation < 0 ? null : options.InstanceId,
             Topics =
             [
-                .. offsets.GroupBy(offset => offset.Key.Topic).Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
-                {
-                    Name = topic.Key,
-                    TopicId = topics[topic.Key],
-                    Partitions =
-                    [
-                        .. topic.Select(pair => new OffsetCommitRequest.OffsetCommitRequestPartition
-                        {
-                            PartitionIndex = pair.Key.Partition, CommittedOffset = pair.Value.Offset, CommittedLeaderEpoch = pair.Value.LeaderEpoch,
-                            CommittedMetadata = pair.Value.Metadata ?? "",
-                        }),
-                    ],
-                }),
+                .. offsets.GroupBy(offset => offset.Key.Topic).Select(
+                    topic => new OffsetCommitRequest.OffsetCommitRequestTopic
+                    {
+                        Name = topic.Key,
+                        TopicId = topics[topic.Key],
+                        Partitions =
+                        [
+                            .. topic.Select(pair => new OffsetCommitRequest.OffsetCommitRequestPartition
+                            {
+                                PartitionIndex = pair.Key.Partition,
+                                CommittedOffset = pair.Value.Offset,
+                                CommittedLeaderEpoch = pair.Value.LeaderEpoch,
+                                CommittedMetadata = pair.Value.Metadata ?? "",
+                            }),
+                        ],
+                    }),
             ],
         };
-        using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
+        using var response =
+            await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
         var partitions = response.Message.Topics.SelectMany(topic => topic.Partitions).ToList();
-        if (partitions.Exists(partition => partition.ErrorCode is ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition))
+        if (partitions.Exists(
+            partition => partition.ErrorCode is ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition))
         {
             // Refresh the metadata, so that the next attempt leaves out deleted topics.
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
@@ -241,11 +282,13 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
 
     private void ThrowIfFailed(ErrorCode code, string action)
     {
-        if (code is ErrorCode.RebalanceInProgress or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId
+        if (code is ErrorCode.RebalanceInProgress or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId
+            or ErrorCode.FencedInstanceId
             or ErrorCode.StaleMemberEpoch or ErrorCode.FencedMemberEpoch)
         {
             throw new CommitFailedException(
-                code, $"Offsets of the group '{coordinator.Group}' are not {action}, because this consumer's place in it is no longer valid: {code}.");
+                code,
+                $"Offsets of the group '{coordinator.Group}' are not {action}, because this consumer's place in it is no longer valid: {code}.");
         }
 
         if (code != ErrorCode.None)

@@ -9,14 +9,16 @@ namespace Milena.Client;
 /// Each offset that is committed afterwards names the time in its metadata. Offset and metadata are one write, so
 /// neither a crash nor a rebalance can separate them, and a partition with this metadata is not rewound again.
 /// </remarks>
-internal sealed partial class Replay(ClusterLink cluster, OffsetCommitter offsets, ConsumerOptions options, DateTimeOffset from)
+internal sealed partial class Replay(
+    ClusterLink cluster, OffsetCommitter offsets, ConsumerOptions options, DateTimeOffset from)
 {
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
 
     public string Note { get; } = $"replayed from {from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)}";
 
     /// <summary>Finds the start offsets. None is above the committed offset, because that would skip records.</summary>
-    public async Task<OffsetCommitter.Found> FindStartOffsetsAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
+    public async Task<OffsetCommitter.Found> FindStartOffsetsAsync(
+        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
         var found = await offsets.FetchOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
         var partitionsToRewind = partitions
@@ -42,9 +44,14 @@ internal sealed partial class Replay(ClusterLink cluster, OffsetCommitter offset
         return found;
 
         Task<Dictionary<TopicPartition, QueriedOffset>> QueryOffsetsAsync(long timestamp) =>
-            OffsetQuery.QueryAllAsync(cluster, partitionsToRewind.ToDictionary(partition => partition, _ => timestamp), options.ReadCommitted, cancellation);
+            OffsetQuery.QueryAllAsync(
+                cluster,
+                partitionsToRewind.ToDictionary(partition => partition, _ => timestamp),
+                options.ReadCommitted,
+                cancellation);
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{Partition} is replayed from {Time:O}, which is offset {Offset}")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "{Partition} is replayed from {Time:O}, which is offset {Offset}")]
     private static partial void Replaying(ILogger logger, TopicPartition partition, DateTimeOffset time, long offset);
 }

@@ -7,7 +7,10 @@ namespace Milena.Client;
 /// <summary>A partition, identified by both topic id and topic name.</summary>
 internal readonly record struct SharePartitionKey(Guid TopicId, TopicPartition Partition);
 
-/// <summary>One partition's data in a share fetch response: whole batches, and the offset ranges in them that this consumer has acquired.</summary>
+/// <summary>
+/// One partition's data in a share fetch response: whole batches, and the offset ranges in them that this consumer has
+/// acquired.
+/// </summary>
 internal sealed class AcquiredRecords
 {
     private readonly ShareLane _lane;
@@ -16,9 +19,16 @@ internal sealed class AcquiredRecords
     private int _rangeIndex;
     private long _nextOffset;
 
-    /// <param name="lastsUntil">The timestamp at which the acquisition locks expire, and the broker gives the records to other consumers.</param>
+    /// <param name="lastsUntil">
+    /// The timestamp at which the acquisition locks expire, and the broker gives the records to other consumers.
+    /// </param>
     public AcquiredRecords(
-        ShareLane lane, SharePartitionKey partition, ShareFetchResponse.PartitionData data, long lastsUntil, bool checkCrcs, Action release)
+        ShareLane lane,
+        SharePartitionKey partition,
+        ShareFetchResponse.PartitionData data,
+        long lastsUntil,
+        bool checkCrcs,
+        Action release)
     {
         _lane = lane;
         Partition = partition;
@@ -27,7 +37,12 @@ internal sealed class AcquiredRecords
         Session = lane.Session;
         _nextOffset = _ranges[0].FirstOffset;
         Records = new FetchedRecords(
-            PartitionPosition.At(partition.Partition, new CommittedOffset(_nextOffset)), data.Records.Memory, _nextOffset, aborted: null, checkCrcs, release);
+            PartitionPosition.At(partition.Partition, new CommittedOffset(_nextOffset)),
+            data.Records.Memory,
+            _nextOffset,
+            aborted: null,
+            checkCrcs,
+            release);
     }
 
     public SharePartitionKey Partition { get; }
@@ -39,7 +54,10 @@ internal sealed class AcquiredRecords
 
     public bool IsExpired(TimeProvider time) => Session != _lane.Session || time.GetTimestamp() >= _expiresAt;
 
-    /// <summary>Whether this consumer has acquired a record, and its delivery count. Acknowledges skipped acquired offsets as gaps.</summary>
+    /// <summary>
+    /// Whether this consumer has acquired a record, and its delivery count. Acknowledges skipped acquired offsets as
+    /// gaps.
+    /// </summary>
     public bool TryAdvanceToAcquired(long offset, out int deliveryCount)
     {
         deliveryCount = 0;
@@ -61,7 +79,8 @@ internal sealed class AcquiredRecords
         return true;
     }
 
-    public void Acknowledge(long offset, Acknowledgement how) => _lane.QueueAcknowledgement(this, offset, offset, (sbyte)how);
+    public void Acknowledge(long offset, Acknowledgement how) =>
+        _lane.QueueAcknowledgement(this, offset, offset, (sbyte)how);
 
     public Task<ErrorCode> RenewAsync(long offset) => _lane.RenewAsync(this, offset);
 
@@ -80,7 +99,9 @@ internal sealed class AcquiredRecords
         _lane.OnFetchReleased();
     }
 
-    /// <summary>Acknowledges offsets without records as gaps. Otherwise the broker would deliver them again and again.</summary>
+    /// <summary>
+    /// Acknowledges offsets without records as gaps. Otherwise the broker would deliver them again and again.
+    /// </summary>
     private void AcknowledgeGapBefore(long offset)
     {
         if (_nextOffset < offset)

@@ -5,13 +5,14 @@ using Milena.Platform;
 namespace Milena.Client;
 
 /// <summary>
-/// Reads topics as a member of a share group (KIP-932). Each record goes to one member, regardless of its partition, and is delivered
-/// again until it is accepted.
+/// Reads topics as a member of a share group (KIP-932). Each record goes to one member, regardless of its partition,
+/// and is delivered again until it is accepted.
 /// </summary>
 /// <remarks>
-/// Only one caller may read records at a time; all other methods are thread-safe. Records count as accepted when the next ones are asked for, unless
-/// <see cref="Acknowledge"/> said otherwise, or <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. A consumer that takes too long for a
-/// record loses it to another one.
+/// Only one caller may read records at a time; all other methods are thread-safe. Records count as accepted when the
+/// next ones are asked for, unless <see cref="Acknowledge"/> said otherwise, or
+/// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off. A consumer that takes too long for a record loses it to
+/// another one.
 /// </remarks>
 public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKey, TValue>>, IAsyncDisposable
 {
@@ -28,7 +29,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// <summary>What the next call has to throw.</summary>
     private UnreadableRecordException? _deferredError;
 
-    internal ShareConsumer(ClusterLink cluster, string group, ShareConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
+    internal ShareConsumer(
+        ClusterLink cluster, string group, ShareConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
         _reader = new ShareReader(cluster, group, options);
         _options = options;
@@ -44,10 +46,12 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 
     /// <summary>The next record.</summary>
     /// <exception cref="UnreadableRecordException">
-    /// A record is damaged, or its key or value is not what the serde expects. It goes back to the group, and reading can continue.
+    /// A record is damaged, or its key or value is not what the serde expects. It goes back to the group, and reading
+    /// can continue.
     /// </exception>
     /// <exception cref="ClientException">
-    /// The group refuses this consumer. Or a broker cannot serve one partition; the next call then continues with the others.
+    /// The group refuses this consumer. Or a broker cannot serve one partition; the next call then continues with the
+    /// others.
     /// </exception>
     public async ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
@@ -71,9 +75,12 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
     }
 
-    /// <summary>All records that are ready, up to <see cref="ShareConsumerOptions.MaxBatchRecords"/>; waits for the first.</summary>
+    /// <summary>
+    /// All records that are ready, up to <see cref="ShareConsumerOptions.MaxBatchRecords"/>; waits for the first.
+    /// </summary>
     /// <inheritdoc cref="NextAsync" path="/exception"/>
-    public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(CancellationToken cancellation = default)
+    public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(
+        CancellationToken cancellation = default)
     {
         var batch = new List<ConsumedRecord<TKey, TValue>> { await NextAsync(cancellation).ConfigureAwait(false) };
         try
@@ -85,7 +92,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
         catch (UnreadableRecordException e)
         {
-            // Return the records read so far, and throw in the next call. Throwing now would lose them, because the next call accepts them.
+            // Return the records read so far, and throw in the next call. Throwing now would lose them, because the
+            // next call accepts them.
             _deferredError = e;
         }
         catch (Exception e) when (Causes.IsOutOfMemory(e))
@@ -97,9 +105,11 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     }
 
     /// <summary>
-    /// Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an <see cref="OperationCanceledException"/>.
+    /// Every record, until <paramref name="cancellationToken"/> is cancelled, which ends the loop with an
+    /// <see cref="OperationCanceledException"/>.
     /// </summary>
-    public async IAsyncEnumerator<ConsumedRecord<TKey, TValue>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
+    public async IAsyncEnumerator<ConsumedRecord<TKey, TValue>> GetAsyncEnumerator(
+        CancellationToken cancellationToken = default)
     {
         while (true)
         {
@@ -107,7 +117,9 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
     }
 
-    /// <summary>Acknowledges a record. The acknowledgement is sent with the next request, or by <see cref="CommitAsync"/>.</summary>
+    /// <summary>
+    /// Acknowledges a record. The acknowledgement is sent with the next request, or by <see cref="CommitAsync"/>.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
     public void Acknowledge(ConsumedRecord<TKey, TValue> record, Acknowledgement how = Acknowledgement.Accept)
     {
@@ -119,9 +131,13 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         acquired.Acknowledge(record.Offset, how);
     }
 
-    /// <summary>Asks for more time for a record: the group's <c>share.record.lock.duration.ms</c>, from now on.</summary>
+    /// <summary>
+    /// Asks for more time for a record: the group's <c>share.record.lock.duration.ms</c>, from now on.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The record was already acknowledged.</exception>
-    /// <exception cref="ClientException">The record has gone to another consumer, or the group allows no renewal.</exception>
+    /// <exception cref="ClientException">
+    /// The record has gone to another consumer, or the group allows no renewal.
+    /// </exception>
     public async Task RenewAsync(ConsumedRecord<TKey, TValue> record, CancellationToken cancellation = default)
     {
         if (!_delivered.TryGetValue((record.TopicPartition, record.Offset), out var acquired))
@@ -137,7 +153,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// <see cref="ShareConsumerOptions.AcceptsByItself"/> is off.
     /// </summary>
     /// <exception cref="CommitFailedException">
-    /// An acknowledgement was lost or refused, and no earlier commit has reported it. Its record may be delivered again.
+    /// An acknowledgement was lost or refused, and no earlier commit has reported it. Its record may be delivered
+    /// again.
     /// </exception>
     public async Task CommitAsync(CancellationToken cancellation = default)
     {
@@ -147,7 +164,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 
     /// <summary>Sends the remaining acknowledgements, and releases all other records to the group.</summary>
     /// <remarks>
-    /// The records returned last do not count as accepted, because their processing may have failed. To accept them, read again or commit.
+    /// The records returned last do not count as accepted, because their processing may have failed. To accept them,
+    /// read again or commit.
     /// </remarks>
     public ValueTask DisposeAsync() => _reader.DisposeAsync();
 
@@ -159,7 +177,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         if (error != ErrorCode.None)
         {
             throw new CommitFailedException(
-                error, $"Some records have gone back to the share group, because this consumer took too long or its connection was lost: {error}.");
+                error,
+                $"Some records have gone back to the share group, because this consumer took too long or its connection was lost: {error}.");
         }
     }
 
@@ -211,7 +230,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
             {
                 if (e.Code == ErrorCode.CorruptMessage)
                 {
-                    // The batch may have been damaged in transit. The remaining records return to the group when their locks expire.
+                    // The batch may have been damaged in transit. The remaining records return to the group when their
+                    // locks expire.
                     _currentFetch = null;
                     current.Drop();
                 }
@@ -235,7 +255,8 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     }
 
     /// <returns>Null for a record that is another consumer's, or whose serde is not prepared yet.</returns>
-    private ConsumedRecord<TKey, TValue>? DecodeIfAcquired(in RecordBatchHeader header, in RecordView record, long offset)
+    private ConsumedRecord<TKey, TValue>? DecodeIfAcquired(
+        in RecordBatchHeader header, in RecordView record, long offset)
     {
         if (!_currentFetch!.TryAdvanceToAcquired(offset, out var deliveryCount))
         {

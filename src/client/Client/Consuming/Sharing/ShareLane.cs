@@ -5,14 +5,28 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>A share consumer's session with one broker: fetches records and sends acknowledgements. At most one request is in flight.</summary>
+/// <summary>
+/// A share consumer's session with one broker: fetches records and sends acknowledgements. At most one request is in
+/// flight.
+/// </summary>
 /// <param name="take">Gets what was fetched.</param>
 /// <param name="moved">Called when a partition's leader may have changed.</param>
 /// <param name="failed">Called on a permanent error.</param>
-/// <param name="partitionFailed">Called on an error of one partition that new metadata does not fix. The others are still read.</param>
+/// <param name="partitionFailed">
+/// Called on an error of one partition that new metadata does not fix. The others are still read.
+/// </param>
 internal sealed partial class ShareLane(
-    ClusterLink cluster, string group, string member, int broker, ShareConsumerOptions options, int lane, Action<AcquiredRecords> take,
-    Action moved, Action<Exception> failed, Action<ClientException> partitionFailed, CancellationToken stopping)
+    ClusterLink cluster,
+    string group,
+    string member,
+    int broker,
+    ShareConsumerOptions options,
+    int lane,
+    Action<AcquiredRecords> take,
+    Action moved,
+    Action<Exception> failed,
+    Action<ClientException> partitionFailed,
+    CancellationToken stopping)
 {
     public const sbyte Gap = 0;
 
@@ -21,7 +35,8 @@ internal sealed partial class ShareLane(
     private const int LastEpoch = -1;
 
     /// <summary>
-    /// The next response is fetched while the application reads one. More are not prefetched, because their acquisition locks would run meanwhile.
+    /// The next response is fetched while the application reads one. More are not prefetched, because their acquisition
+    /// locks would run meanwhile.
     /// </summary>
     private const int MaxBufferedFetches = 2;
 
@@ -37,7 +52,10 @@ internal sealed partial class ShareLane(
     private int _session;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>Why the first acknowledgement since the last commit was lost. Acknowledgements also leave, and fail, while no commit waits.</summary>
+    /// <summary>
+    /// Why the first acknowledgement since the last commit was lost. Acknowledgements also leave, and fail, while no
+    /// commit waits.
+    /// </summary>
     private ErrorCode _unreportedError;
 
     /// <summary>Acknowledgements that are sent in one request.</summary>
@@ -46,7 +64,8 @@ internal sealed partial class ShareLane(
         public Dictionary<SharePartitionKey, SortedDictionary<long, (long Last, sbyte Type)>> Ranges { get; } = [];
 
         /// <summary>The first error, or none.</summary>
-        public TaskCompletionSource<ErrorCode> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<ErrorCode> Completion { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public bool HasRenewals { get; set; }
 
@@ -54,7 +73,9 @@ internal sealed partial class ShareLane(
         public bool HasOutcomes { get; set; }
     }
 
-    /// <summary>Counts the share sessions. Records acquired in an earlier session no longer belong to this consumer.</summary>
+    /// <summary>
+    /// Counts the share sessions. Records acquired in an earlier session no longer belong to this consumer.
+    /// </summary>
     public int Session => Volatile.Read(ref _session);
 
     /// <summary>Fetches these partitions from now on.</summary>
@@ -72,7 +93,9 @@ internal sealed partial class ShareLane(
         _workSignal.Release();
     }
 
-    /// <returns>The result of the request that carries the acknowledgement; null if the records' session has ended.</returns>
+    /// <returns>
+    /// The result of the request that carries the acknowledgement; null if the records' session has ended.
+    /// </returns>
     public Task<ErrorCode>? QueueAcknowledgement(AcquiredRecords from, long first, long last, sbyte type)
     {
         var isOutcome = type is not (Gap or Renew);
@@ -108,7 +131,9 @@ internal sealed partial class ShareLane(
         return result ?? Task.FromResult(ErrorCode.InvalidRecordState);
     }
 
-    /// <summary>Completes when each acknowledgement made so far is confirmed or lost. <see cref="TakeError"/> tells which.</summary>
+    /// <summary>
+    /// Completes when each acknowledgement made so far is confirmed or lost. <see cref="TakeError"/> tells which.
+    /// </summary>
     public Task FlushAsync()
     {
         Task sent, next;
@@ -145,7 +170,8 @@ internal sealed partial class ShareLane(
     }
 
     /// <summary>
-    /// Sends the last acknowledgements and closes the session, which releases all other records. Call it after <c>stopping</c> is cancelled.
+    /// Sends the last acknowledgements and closes the session, which releases all other records. Call it after
+    /// <c>stopping</c> is cancelled.
     /// </summary>
     public async Task CloseAsync(CancellationToken cancellation)
     {
@@ -159,12 +185,24 @@ internal sealed partial class ShareLane(
         try
         {
             var request =
-                new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledgeTopics(finalAcks) };
+                new ShareAcknowledgeRequest
+                {
+                    GroupId = group,
+                    MemberId = member,
+                    ShareSessionEpoch = LastEpoch,
+                    Topics = ToAcknowledgeTopics(finalAcks),
+                };
             using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
-                broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, cancellation, lane: lane).ConfigureAwait(false);
+                broker,
+                ConnectionUse.Fetching,
+                ApiKey.ShareAcknowledge,
+                request,
+                cancellation,
+                lane: lane).ConfigureAwait(false);
             CompleteAcks(finalAcks, FindFirstError(response.Message));
         }
-        catch (Exception e) when (Errors.IsLostConnection(e) || e is OperationCanceledException or ObjectDisposedException)
+        catch (Exception e)
+            when (Errors.IsLostConnection(e) || e is OperationCanceledException or ObjectDisposedException)
         {
             CompleteAcks(finalAcks, ErrorCode.NetworkException);
         }
@@ -245,7 +283,8 @@ internal sealed partial class ShareLane(
 
         var request = CreateFetchRequest(assigned, acks);
         var response = new SharedFetchResponse(await cluster.RequestAsync<ShareFetchResponse>(
-            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, stopping, cluster.Options.RequestTimeout + options.MaxWait,
+            broker, ConnectionUse.Fetching, ApiKey.ShareFetch, request, stopping,
+            cluster.Options.RequestTimeout + options.MaxWait,
             lane).ConfigureAwait(false));
         try
         {
@@ -259,7 +298,8 @@ internal sealed partial class ShareLane(
             if (!HandleFetchResponse(response, acks))
             {
                 // The broker responds at once while the error lasts.
-                await Task.Delay(cluster.Backoff.GetDelay(1), cluster.Options.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(cluster.Backoff.GetDelay(1), cluster.Options.Time, stopping)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         finally
@@ -304,7 +344,8 @@ internal sealed partial class ShareLane(
         };
     }
 
-    private static ShareFetchRequest.FetchPartition ToFetchPartition(SharePartitionKey partition, AcknowledgementBatch acks)
+    private static ShareFetchRequest.FetchPartition ToFetchPartition(
+        SharePartitionKey partition, AcknowledgementBatch acks)
     {
         var batches = MergeAckRanges(acks, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch
         {
@@ -336,16 +377,19 @@ internal sealed partial class ShareLane(
                 }
 
                 hasPartitionError |= data.ErrorCode != ErrorCode.None;
-                var partition = _sessionPartitions.FirstOrDefault(key => key.TopicId == topic.TopicId && key.Partition.Partition == data.PartitionIndex);
+                var partition = _sessionPartitions.FirstOrDefault(
+                    key => key.TopicId == topic.TopicId && key.Partition.Partition == data.PartitionIndex);
                 if (partition == default)
                 {
                     continue;
                 }
 
-                if (data.ErrorCode is ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed or ErrorCode.InvalidRequest)
+                if (data.ErrorCode is ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed
+                    or ErrorCode.InvalidRequest)
                 {
                     var reason = string.IsNullOrEmpty(data.ErrorMessage) ? $"{data.ErrorCode}." : data.ErrorMessage;
-                    partitionFailed(new ClientException(data.ErrorCode, $"{partition.Partition} cannot be read: {reason}"));
+                    partitionFailed(
+                        new ClientException(data.ErrorCode, $"{partition.Partition} cannot be read: {reason}"));
                 }
 
                 if (data.AcquiredRecords.Count > 0)
@@ -357,7 +401,8 @@ internal sealed partial class ShareLane(
                         _bufferedFetches++;
                     }
 
-                    take(new AcquiredRecords(this, partition, data, locksExpireAt, options.CheckCrcs, response.Release));
+                    take(new AcquiredRecords(
+                        this, partition, data, locksExpireAt, options.CheckCrcs, response.Release));
                 }
             }
         }
@@ -382,7 +427,12 @@ internal sealed partial class ShareLane(
             Topics = ToAcknowledgeTopics(acks)
         };
         using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
-            broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, stopping, lane: lane).ConfigureAwait(false);
+            broker,
+            ConnectionUse.Fetching,
+            ApiKey.ShareAcknowledge,
+            request,
+            stopping,
+            lane: lane).ConfigureAwait(false);
         if (HandleSessionResult(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
         {
             AdvanceSessionEpoch();
@@ -401,7 +451,8 @@ internal sealed partial class ShareLane(
                 RestartSession(acks, code);
                 return false;
             default:
-                throw new ClientException(code, $"Broker {broker} refuses the share group '{group}': {message ?? code.ToString()}");
+                throw new ClientException(
+                    code, $"Broker {broker} refuses the share group '{group}': {message ?? code.ToString()}");
         }
     }
 
@@ -464,11 +515,12 @@ internal sealed partial class ShareLane(
 
     private static List<ShareAcknowledgeRequest.AcknowledgeTopic> ToAcknowledgeTopics(AcknowledgementBatch acks) =>
     [
-        .. acks.Ranges.Keys.GroupBy(partition => partition.TopicId).Select(topic => new ShareAcknowledgeRequest.AcknowledgeTopic
-        {
-            TopicId = topic.Key,
-            Partitions = [.. topic.Select(partition => ToAcknowledgePartition(partition, acks))],
-        }),
+        .. acks.Ranges.Keys.GroupBy(partition => partition.TopicId).Select(
+            topic => new ShareAcknowledgeRequest.AcknowledgeTopic
+            {
+                TopicId = topic.Key,
+                Partitions = [.. topic.Select(partition => ToAcknowledgePartition(partition, acks))],
+            }),
     ];
 
     private static ShareAcknowledgeRequest.AcknowledgePartition ToAcknowledgePartition(
@@ -484,7 +536,8 @@ internal sealed partial class ShareLane(
     }
 
     /// <summary>Merges adjacent ranges that have the same acknowledgement type.</summary>
-    private static List<(long First, long Last, sbyte Type)> MergeAckRanges(AcknowledgementBatch acks, SharePartitionKey partition)
+    private static List<(long First, long Last, sbyte Type)> MergeAckRanges(
+        AcknowledgementBatch acks, SharePartitionKey partition)
     {
         var batches = new List<(long First, long Last, sbyte Type)>();
         foreach (var (first, (last, type)) in acks.Ranges.GetValueOrDefault(partition) ?? [])

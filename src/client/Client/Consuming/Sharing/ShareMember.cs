@@ -5,23 +5,32 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>Membership in a share group (KIP-932). The coordinator sends the assignment in heartbeat responses.</summary>
+/// <summary>
+/// Membership in a share group (KIP-932). The coordinator sends the assignment in heartbeat responses.
+/// </summary>
 /// <param name="assigned">Called with the assignment whenever it changes.</param>
 /// <param name="failed">Called on a permanent error.</param>
 internal sealed partial class ShareMember(
-    ClusterLink cluster, CoordinatorConnection coordinator, string id, string? rack, Action<IReadOnlyCollection<SharePartitionKey>> assigned,
+    ClusterLink cluster,
+    CoordinatorConnection coordinator,
+    string id,
+    string? rack,
+    Action<IReadOnlyCollection<SharePartitionKey>> assigned,
     Action<Exception> failed)
 {
     private const int JoinEpoch = 0;
     private const int LeaveEpoch = -1;
 
-    private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
+    private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(
+        cluster.Closing);
     private readonly SemaphoreSlim _heartbeatSignal = new(0);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.ShareConsumer");
     private volatile IReadOnlyCollection<string> _topics = [];
     private int _epoch;
 
-    /// <summary>Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.</summary>
+    /// <summary>
+    /// Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.
+    /// </summary>
     private bool _mayBeRegistered;
     private Task _heartbeats = Task.CompletedTask;
 
@@ -48,14 +57,20 @@ internal sealed partial class ShareMember(
 
         try
         {
-            var request = new ShareGroupHeartbeatRequest { GroupId = coordinator.Group, MemberId = id, MemberEpoch = LeaveEpoch };
+            var request = new ShareGroupHeartbeatRequest
+            {
+                GroupId = coordinator.Group,
+                MemberId = id,
+                MemberEpoch = LeaveEpoch,
+            };
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             if (_epoch == JoinEpoch)
             {
                 timeout.CancelAfter(CoordinatorConnection.ResponseTimeout);
             }
 
-            using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, timeout.Token).ConfigureAwait(false);
+            using var response =
+                await coordinator.RequestAsync(ConnectionUse.Group, request, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (Errors.IsLostConnection(e)
             || e is ClientException or OperationCanceledException or ObjectDisposedException or NotSupportedException)
@@ -78,7 +93,8 @@ internal sealed partial class ShareMember(
                 var topics = _topics;
                 _mayBeRegistered = true;
                 var request = CreateHeartbeatRequest(topics, haveTopicsChanged: !ReferenceEquals(reported, topics));
-                using var result = await coordinator.RequestAsync(ConnectionUse.Group, request, stopping).ConfigureAwait(false);
+                using var result =
+                    await coordinator.RequestAsync(ConnectionUse.Group, request, stopping).ConfigureAwait(false);
                 var response = result.Message;
                 if (response.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
                 {
@@ -97,7 +113,8 @@ internal sealed partial class ShareMember(
                 reported = topics;
                 attempt = 0;
                 interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
-                if (response.Assignment is { } assignment && !await TryAcceptAssignmentAsync(assignment, stopping).ConfigureAwait(false))
+                if (response.Assignment is { } assignment
+                    && !await TryAcceptAssignmentAsync(assignment, stopping).ConfigureAwait(false))
                 {
                     // Join again, because the coordinator then sends the full assignment.
                     _epoch = JoinEpoch;
@@ -113,11 +130,13 @@ internal sealed partial class ShareMember(
                 reported = null;
             }
 
-            await ((Task)_heartbeatSignal.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)_heartbeatSignal.WaitAsync(interval, stopping))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private ShareGroupHeartbeatRequest CreateHeartbeatRequest(IReadOnlyCollection<string> topics, bool haveTopicsChanged)
+    private ShareGroupHeartbeatRequest CreateHeartbeatRequest(
+        IReadOnlyCollection<string> topics, bool haveTopicsChanged)
     {
         // Null means that a field is unchanged since the last heartbeat.
         var isJoining = _epoch == JoinEpoch;
@@ -145,17 +164,24 @@ internal sealed partial class ShareMember(
     }
 
     /// <returns>False when the coordinator knows a topic that this client does not know yet.</returns>
-    private async Task<bool> TryAcceptAssignmentAsync(ShareGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
+    private async Task<bool> TryAcceptAssignmentAsync(
+        ShareGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
     {
         for (var attempt = 0; attempt < 2; attempt++)
         {
-            var names = cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty).ToDictionary(topic => topic.Id, topic => topic.Name);
+            var names = cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty)
+                .ToDictionary(topic => topic.Id, topic => topic.Name);
             if (assignment.TopicPartitions.TrueForAll(topic => names.ContainsKey(topic.TopicId)))
             {
                 var partitions = assignment.TopicPartitions
                     .SelectMany(topic => topic.Partitions.Select(
-                        partition => new SharePartitionKey(topic.TopicId, new TopicPartition(names[topic.TopicId], partition)))).ToList();
-                Assigned(_logger, coordinator.Group, _epoch, string.Join(", ", partitions.Select(partition => partition.Partition)));
+                        partition => new SharePartitionKey(
+                            topic.TopicId, new TopicPartition(names[topic.TopicId], partition)))).ToList();
+                Assigned(
+                    _logger,
+                    coordinator.Group,
+                    _epoch,
+                    string.Join(", ", partitions.Select(partition => partition.Partition)));
                 assigned(partitions);
                 return true;
             }
@@ -166,7 +192,9 @@ internal sealed partial class ShareMember(
         return false;
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "Share group {Group}, member epoch {Epoch}: this member reads {Partitions}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Share group {Group}, member epoch {Epoch}: this member reads {Partitions}")]
     private static partial void Assigned(ILogger logger, string group, int epoch, string partitions);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "Share group {Group}: {Reason}")]

@@ -4,7 +4,8 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>
-/// What a share consumer does besides reading records: it is a member of its group, and fetches from the leaders of its partitions.
+/// What a share consumer does besides reading records: it is a member of its group, and fetches from the leaders of its
+/// partitions.
 /// </summary>
 internal sealed class ShareReader : IAsyncDisposable
 {
@@ -34,7 +35,13 @@ internal sealed class ShareReader : IAsyncDisposable
         _options = options;
         _lane = cluster.OpenLane();
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
-        _member = new ShareMember(cluster, new CoordinatorConnection(cluster, group, _lane), _memberId, options.Rack, ApplyAssignment, ReportFatalError);
+        _member = new ShareMember(
+            cluster,
+            new CoordinatorConnection(cluster, group, _lane),
+            _memberId,
+            options.Rack,
+            ApplyAssignment,
+            ReportFatalError);
     }
 
     public IReadOnlyCollection<TopicPartition> Assignment
@@ -75,7 +82,8 @@ internal sealed class ShareReader : IAsyncDisposable
 
     public async Task WaitAsync(CancellationToken cancellation)
     {
-        ObjectDisposedException.ThrowIf(_isDisposed || _cluster.Closing.IsCancellationRequested, typeof(ShareConsumer<,>));
+        ObjectDisposedException.ThrowIf(
+            _isDisposed || _cluster.Closing.IsCancellationRequested, typeof(ShareConsumer<,>));
         if (_failure is { } failure)
         {
             throw failure;
@@ -153,7 +161,9 @@ internal sealed class ShareReader : IAsyncDisposable
             {
                 if (!_lanes.TryGetValue(broker, out var lane))
                 {
-                    lane = new ShareLane(_cluster, _group, _memberId, broker, _options, _lane, EnqueueRecords, RequestLeaderRefresh, ReportFatalError, ReportPartitionError, _closing.Token);
+                    lane = new ShareLane(
+                        _cluster, _group, _memberId, broker, _options, _lane, EnqueueRecords, RequestLeaderRefresh,
+                        ReportFatalError, ReportPartitionError, _closing.Token);
                     _lanes.Add(broker, lane);
                 }
 
@@ -191,7 +201,8 @@ internal sealed class ShareReader : IAsyncDisposable
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
-            // Continue with the old leaders. A broker that is no longer the leader reports an error, which causes another refresh.
+            // Continue with the old leaders. A broker that is no longer the leader reports an error, which causes
+            // another refresh.
         }
 
         lock (_gate)

@@ -3,8 +3,13 @@ using Milena.Model;
 
 namespace Milena.Client;
 
-/// <summary>Records in any topics, and offsets of groups, that readers of committed records see together or not at all.</summary>
-/// <remarks>Everything that its producer sends until the end belongs to it. Disposed without <see cref="CommitAsync"/>, it is aborted.</remarks>
+/// <summary>
+/// Records in any topics, and offsets of groups, that readers of committed records see together or not at all.
+/// </summary>
+/// <remarks>
+/// Everything that its producer sends until the end belongs to it. Disposed without <see cref="CommitAsync"/>, it is
+/// aborted.
+/// </remarks>
 public sealed class Transaction : IAsyncDisposable
 {
     private readonly Producer _producer;
@@ -18,19 +23,22 @@ public sealed class Transaction : IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds a consumer's positions to the transaction. The records that it has returned then count as processed atomically with the
-    /// output made from them.
+    /// Adds a consumer's positions to the transaction. The records that it has returned then count as processed
+    /// atomically with the output made from them.
     /// </summary>
     /// <remarks>
-    /// Auto-commit must be off: set <see cref="ConsumerOptions.AutoCommitInterval"/> to zero. A read call may revoke partitions, and their positions
-    /// are then lost. So this call fails if the transaction spans several read calls and has records of a revoked partition. To avoid that, commit
-    /// the transaction in <see cref="RebalanceCallbacks.Revoked"/>, and begin the next one there.
+    /// Auto-commit must be off: set <see cref="ConsumerOptions.AutoCommitInterval"/> to zero. A read call may revoke
+    /// partitions, and their positions are then lost. So this call fails if the transaction spans several read calls
+    /// and has records of a revoked partition. To avoid that, commit the transaction in
+    /// <see cref="RebalanceCallbacks.Revoked"/>, and begin the next one there.
     /// </remarks>
     /// <exception cref="InvalidOperationException">The consumer has no group, or the transaction has ended.</exception>
     /// <exception cref="ClientException">
-    /// The group refuses, because its partitions were given to other members for example. The transaction can only be aborted.
+    /// The group refuses, because its partitions were given to other members for example. The transaction can only be
+    /// aborted.
     /// </exception>
-    public Task AddPositionsAsync<TKey, TValue>(Consumer<TKey, TValue> consumer, CancellationToken cancellation = default)
+    public Task AddPositionsAsync<TKey, TValue>(
+        Consumer<TKey, TValue> consumer, CancellationToken cancellation = default)
     {
         _id.ThrowIfEnded(this);
         if (consumer.GroupMetadata is null)
@@ -42,16 +50,20 @@ public sealed class Transaction : IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds given positions to the transaction. For applications that track their progress themselves, because they buffer records that
-    /// are not processed yet.
+    /// Adds given positions to the transaction. For applications that track their progress themselves, because they
+    /// buffer records that are not processed yet.
     /// </summary>
-    /// <param name="positions">The next offset to process in each partition. The consumer must still own all these partitions.</param>
+    /// <param name="positions">
+    /// The next offset to process in each partition. The consumer must still own all these partitions.
+    /// </param>
     /// <exception cref="InvalidOperationException">The consumer has no group, or the transaction has ended.</exception>
     /// <exception cref="ClientException">
     /// The group refuses, or has given a partition to another member. The transaction can only be aborted.
     /// </exception>
     public Task AddPositionsAsync<TKey, TValue>(
-        Consumer<TKey, TValue> consumer, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions, CancellationToken cancellation = default)
+        Consumer<TKey, TValue> consumer,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> positions,
+        CancellationToken cancellation = default)
     {
         _id.ThrowIfEnded(this);
         return consumer.AddToTransactionAsync(_id, this, positions, cancellation);
@@ -63,7 +75,9 @@ public sealed class Transaction : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     /// <exception cref="ClientException">The group refuses. The transaction can only be aborted.</exception>
     public Task AddOffsetsAsync(
-        ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation = default)
+        ConsumerGroupMetadata group,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation = default)
     {
         if (offsets.Count == 0)
         {
@@ -73,12 +87,18 @@ public sealed class Transaction : IAsyncDisposable
         return _id.AddOffsetsAsync(this, group, offsets, cancellation);
     }
 
-    /// <summary>Waits until all records are written, and makes them visible. From this call on the transaction takes no more of them.</summary>
-    /// <remarks>A call that is cancelled or gets no response may have committed. Call it again, or <see cref="AbortAsync"/>, to find out.</remarks>
+    /// <summary>
+    /// Waits until all records are written, and makes them visible. From this call on the transaction takes no more of
+    /// them.
+    /// </summary>
+    /// <remarks>
+    /// A call that is cancelled or gets no response may have committed. Call it again, or <see cref="AbortAsync"/>, to
+    /// find out.
+    /// </remarks>
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     /// <exception cref="ClientException">
-    /// A record was not written: the transaction can only be aborted. Where <see cref="ClientException.IsRetriable"/> is true the coordinator did not
-    /// respond in time, and the same call may be made again.
+    /// A record was not written: the transaction can only be aborted. Where <see cref="ClientException.IsRetriable"/>
+    /// is true the coordinator did not respond in time, and the same call may be made again.
     /// </exception>
     public async Task CommitAsync(CancellationToken cancellation = default)
     {
@@ -90,8 +110,9 @@ public sealed class Transaction : IAsyncDisposable
     /// <summary>Ends the transaction without a trace for readers of committed records.</summary>
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     /// <exception cref="ClientException">
-    /// The coordinator did not respond in time, or another producer has taken over the transactional id. With <see cref="ErrorCode.InvalidTxnState"/>
-    /// after a commit that got no response: that commit has had its effect, and the producer can begin the next transaction.
+    /// The coordinator did not respond in time, or another producer has taken over the transactional id. With
+    /// <see cref="ErrorCode.InvalidTxnState"/> after a commit that got no response: that commit has had its effect, and
+    /// the producer can begin the next transaction.
     /// </exception>
     public async Task AbortAsync(CancellationToken cancellation = default)
     {
@@ -101,8 +122,8 @@ public sealed class Transaction : IAsyncDisposable
     }
 
     /// <summary>
-    /// Aborts the transaction if it has not ended. If that fails, the coordinator aborts it after its timeout, or when the next
-    /// producer takes the same id.
+    /// Aborts the transaction if it has not ended. If that fails, the coordinator aborts it after its timeout, or when
+    /// the next producer takes the same id.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

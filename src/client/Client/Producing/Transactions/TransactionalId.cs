@@ -4,7 +4,9 @@ using Milena.Protocol;
 
 namespace Milena.Client;
 
-/// <summary>The transaction state of a producer: at most one transaction at a time, each with an epoch of its own (KIP-890).</summary>
+/// <summary>
+/// The transaction state of a producer: at most one transaction at a time, each with an epoch of its own (KIP-890).
+/// </summary>
 internal sealed partial class TransactionalId(ClusterLink cluster, string name, TimeSpan timeout) : IDisposable
 {
     private const string Feature = "transaction.version";
@@ -19,12 +21,14 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private Transaction? _openTransaction;
 
     /// <summary>
-    /// Whether the coordinator could not be informed of a transaction's end. The next transaction then initializes the producer id again.
+    /// Whether the coordinator could not be informed of a transaction's end. The next transaction then initializes the
+    /// producer id again.
     /// </summary>
     private bool _needsReinitialization;
 
     /// <summary>
-    /// The outcomes that were requested for the open transaction (true for commit). A request without a response may still have taken effect.
+    /// The outcomes that were requested for the open transaction (true for commit). A request without a response may
+    /// still have taken effect.
     /// </summary>
     private readonly HashSet<bool> _requestedOutcomes = [];
 
@@ -39,7 +43,9 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private bool _isEnding;
     private volatile bool _isDropping;
 
-    /// <summary>Whether what is not written yet is to be dropped: its transaction is being aborted, or has ended.</summary>
+    /// <summary>
+    /// Whether what is not written yet is to be dropped: its transaction is being aborted, or has ended.
+    /// </summary>
     public bool IsDropping => _isDropping;
 
     /// <summary>The producer id and epoch of the open transaction; null if none is open.</summary>
@@ -77,7 +83,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 ThrowIfFatalError();
                 if (_openTransaction is not null)
                 {
-                    throw new InvalidOperationException($"The last transaction of '{name}' is still open: a producer has one at a time.");
+                    throw new InvalidOperationException(
+                        $"The last transaction of '{name}' is still open: a producer has one at a time.");
                 }
             }
 
@@ -91,10 +98,12 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 }
             }
 
-            // A call that overlapped with the end of the last transaction may have left a record, which is no part of this one.
+            // A call that overlapped with the end of the last transaction may have left a record, which is no part of
+            // this one.
             _isDropping = true;
             await producer.DropAllAsync(cancellation).ConfigureAwait(false);
-            // Restart the sequences before anything can be sent, because brokers reject batches with the previous transaction's epoch.
+            // Restart the sequences before anything can be sent, because brokers reject batches with the previous
+            // transaction's epoch.
             producer.EndSequences();
             _requestedOutcomes.Clear();
             lock (_lock)
@@ -129,7 +138,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
             if (_isEnding)
             {
-                throw new InvalidOperationException($"The transaction of '{name}' is being ended, and takes nothing more.");
+                throw new InvalidOperationException(
+                    $"The transaction of '{name}' is being ended, and takes nothing more.");
             }
 
             ThrowIfAbortableError();
@@ -137,10 +147,14 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>Marks the open transaction as failed because a record or offset was not written, even if the caller ignores that error.</summary>
+    /// <summary>
+    /// Marks the open transaction as failed because a record or offset was not written, even if the caller ignores that
+    /// error.
+    /// </summary>
     public void Fail(Exception reason)
     {
-        var failure = reason as ClientException ?? new ClientException(ErrorCode.TransactionAbortable, reason.Message, reason);
+        var failure = reason as ClientException
+            ?? new ClientException(ErrorCode.TransactionAbortable, reason.Message, reason);
         lock (_lock)
         {
             _abortableError ??= failure;
@@ -191,8 +205,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 return;
             }
 
-            // The next transaction initializes the producer id again, which aborts this one. The coordinator refuses if another
-            // producer has the id by then.
+            // The next transaction initializes the producer id again, which aborts this one. The coordinator refuses if
+            // another producer has the id by then.
             _openTransaction = null;
             _needsReinitialization = true;
         }
@@ -201,7 +215,9 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     }
 
     public async Task AddOffsetsAsync(
-        Transaction transaction, ConsumerGroupMetadata group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        Transaction transaction,
+        ConsumerGroupMetadata group,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
         CancellationToken cancellation)
     {
         try
@@ -215,10 +231,14 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    /// <summary>Sends offsets for the transaction. A rejection by the group does not mark the transaction as failed.</summary>
+    /// <summary>
+    /// Sends offsets for the transaction. A rejection by the group does not mark the transaction as failed.
+    /// </summary>
     /// <param name="place">Returns the member's group metadata. Called each time a request is sent.</param>
     public async Task SendOffsetsAsync(
-        Transaction transaction, Func<ConsumerGroupMetadata> place, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
+        Transaction transaction,
+        Func<ConsumerGroupMetadata> place,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
         CancellationToken cancellation)
     {
         ThrowIfEnded(transaction);
@@ -229,13 +249,15 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             async () =>
             {
                 var request = CreateOffsetCommitRequest(place(), identity, offsets);
-                using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
+                using var response =
+                    await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
                 var rejected = response.Message.Topics.SelectMany(topic => topic.Partitions)
                     .FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
                 if (rejected is not null)
                 {
                     throw new ClientException(
-                        rejected.ErrorCode, $"The group '{coordinator.Group}' takes no offsets from the transaction: {rejected.ErrorCode}.");
+                        rejected.ErrorCode,
+                        $"The group '{coordinator.Group}' takes no offsets from the transaction: {rejected.ErrorCode}.");
                 }
 
                 return true;
@@ -243,7 +265,9 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Commits or aborts the transaction at the coordinator. All its records must have been written or have failed.</summary>
+    /// <summary>
+    /// Commits or aborts the transaction at the coordinator. All its records must have been written or have failed.
+    /// </summary>
     public async Task EndAsync(Transaction transaction, bool commit, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation).ConfigureAwait(false);
@@ -269,7 +293,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             var isCommitted = commit;
             if (hasContent)
             {
-                (nextIdentity, isCommitted) = await ResolveOutcomeAsync(identity, commit, cancellation).ConfigureAwait(false);
+                (nextIdentity, isCommitted) = await ResolveOutcomeAsync(identity, commit, cancellation)
+                    .ConfigureAwait(false);
             }
 
             lock (_lock)
@@ -283,7 +308,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             {
                 var end = isCommitted ? "committed" : "aborted";
                 throw new ClientException(
-                    ErrorCode.InvalidTxnState, $"The transaction of '{name}' was {end} by an earlier call that got no response.");
+                    ErrorCode.InvalidTxnState,
+                    $"The transaction of '{name}' was {end} by an earlier call that got no response.");
             }
         }
         catch (ClientException e) when (IsFatalError(e.Code) && IsOpen(transaction))
@@ -318,11 +344,14 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
     /// <summary>Another producer has the transactional id now, or the coordinator has forgotten it.</summary>
     private static bool IsFatalError(ErrorCode code) =>
-        code is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping or ErrorCode.InvalidTxnState
+        code is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping
+            or ErrorCode.InvalidTxnState
         or ErrorCode.TransactionalIdAuthorizationFailed;
 
     private TxnOffsetCommitRequest CreateOffsetCommitRequest(
-        ConsumerGroupMetadata group, (long Id, short Epoch) identity, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) => new()
+        ConsumerGroupMetadata group,
+        (long Id, short Epoch) identity,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) => new()
         {
             TransactionalId = name,
             GroupId = group.Group,
@@ -341,8 +370,10 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             ClientSoftwareName = "milena",
             ClientSoftwareVersion = typeof(TransactionalId).Assembly.GetName().Version!.ToString(3)
         };
-        using var response = await cluster.QueryAnyAsync<ApiVersionsResponse>(ApiKey.ApiVersions, features, cancellation).ConfigureAwait(false);
-        if (response.Message.FinalizedFeatures.Find(feature => feature.Name == Feature) is not { MaxVersionLevel: >= MinFeatureLevel })
+        using var response = await cluster.QueryAnyAsync<ApiVersionsResponse>(
+            ApiKey.ApiVersions, features, cancellation).ConfigureAwait(false);
+        if (response.Message.FinalizedFeatures.Find(feature => feature.Name == Feature)
+            is not { MaxVersionLevel: >= MinFeatureLevel })
         {
             throw new ClientException(ErrorCode.UnsupportedVersion,
                 $"Transactions of this client need a cluster with {Feature} {MinFeatureLevel} or higher: Milena, or Apache Kafka from 4.0 on.");
@@ -361,11 +392,13 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                     ProducerId = _identity?.Id ?? -1,
                     ProducerEpoch = _identity?.Epoch ?? -1
                 };
-                using var response = await _coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
+                using var response =
+                    await _coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
                 if (response.Message.ErrorCode != ErrorCode.None)
                 {
                     throw new ClientException(
-                        response.Message.ErrorCode, $"The transactional id '{name}' cannot be used: {response.Message.ErrorCode}.");
+                        response.Message.ErrorCode,
+                        $"The transactional id '{name}' cannot be used: {response.Message.ErrorCode}.");
                 }
 
                 return (response.Message.ProducerId, response.Message.ProducerEpoch);
@@ -384,21 +417,29 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
         catch (ClientException e) when (IsFatalError(e.Code) && _requestedOutcomes.Contains(!commit))
         {
-            // The coordinator gives the same error if it has executed the earlier request with the opposite outcome. Repeating that
-            // request then succeeds.
+            // The coordinator gives the same error if it has executed the earlier request with the opposite outcome.
+            // Repeating that request then succeeds.
             var next = await SendEndTxnAsync(identity, !commit, cancellation).ConfigureAwait(false);
             return (next, IsCommitted: !commit);
         }
     }
 
     /// <returns>The producer id and epoch for the next transaction.</returns>
-    private Task<(long Id, short Epoch)> SendEndTxnAsync((long Id, short Epoch) identity, bool commit, CancellationToken cancellation)
+    private Task<(long Id, short Epoch)> SendEndTxnAsync(
+        (long Id, short Epoch) identity, bool commit, CancellationToken cancellation)
     {
-        var request = new EndTxnRequest { TransactionalId = name, ProducerId = identity.Id, ProducerEpoch = identity.Epoch, Committed = commit };
+        var request = new EndTxnRequest
+        {
+            TransactionalId = name,
+            ProducerId = identity.Id,
+            ProducerEpoch = identity.Epoch,
+            Committed = commit,
+        };
         return _coordinator.RetryAsync(
             async () =>
             {
-                using var response = await _coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
+                using var response =
+                    await _coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
                 var code = response.Message.ErrorCode;
                 if (code != ErrorCode.None)
                 {
@@ -415,7 +456,8 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     {
         if (_fatalError is { } error)
         {
-            throw new ClientException(error.Code, $"This producer can send nothing more as '{name}': {error.Message}", error);
+            throw new ClientException(
+                error.Code, $"This producer can send nothing more as '{name}': {error.Message}", error);
         }
     }
 
@@ -424,7 +466,10 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         if (_abortableError is { } failure)
         {
             // Use a code that is not retriable, even if the original error was.
-            throw new ClientException(ErrorCode.TransactionAbortable, $"The transaction of '{name}' can only be aborted: {failure.Message}", failure);
+            throw new ClientException(
+                ErrorCode.TransactionAbortable,
+                $"The transaction of '{name}' can only be aborted: {failure.Message}",
+                failure);
         }
     }
 
