@@ -7,7 +7,8 @@ public sealed class Arguments
     private readonly List<string> _words = [];
 
     /// <param name="options">
-    /// The options that the command knows, such as <c>--subject</c>. Each takes a value, as the next word or after an equals sign.
+    /// The options that the command knows, such as <c>--subject</c>. Each takes a value, as the next word or after an
+    /// equals sign.
     /// </param>
     /// <exception cref="CommandException">An option is unknown, or lacks its value.</exception>
     public Arguments(IReadOnlyList<string> arguments, params string[] options)
@@ -62,7 +63,8 @@ public sealed class Arguments
     public IReadOnlyList<string> Words => _words;
 
     /// <summary>All values of an option that may be given several times.</summary>
-    public IReadOnlyList<string> All(string option) => [.. _options.Where(pair => pair.Key == option).Select(pair => pair.Value)];
+    public IReadOnlyList<string> All(string option) =>
+        [.. _options.Where(pair => pair.Key == option).Select(pair => pair.Value)];
 
     /// <summary>The last value of an option; null where it is not given.</summary>
     public string? Find(string option) => All(option).LastOrDefault();

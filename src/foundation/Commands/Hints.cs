@@ -40,8 +40,11 @@ public static class Hints
         (["-v"], ["--version"]),
     ];
 
-    /// <summary>A "Did you mean" question with a leading space, to follow an error; empty if no name is similar.</summary>
-    public static string For(string typed, params IEnumerable<string> known) => Find(typed, known) is { } suggestion ? $" Did you mean '{suggestion}'?" : "";
+    /// <summary>
+    /// A "Did you mean" question with a leading space, to follow an error; empty if no name is similar.
+    /// </summary>
+    public static string For(string typed, params IEnumerable<string> known) =>
+        Find(typed, known) is { } suggestion ? $" Did you mean '{suggestion}'?" : "";
 
     /// <returns>The known name to suggest; null if none is a synonym or has a similar spelling.</returns>
     public static string? Find(string typed, IEnumerable<string> known)

@@ -14,7 +14,10 @@ public interface ICommand
 
     /// <param name="arguments">The arguments after the command's name.</param>
     /// <returns>The program's exit code.</returns>
-    /// <remarks>For invalid arguments it throws an exception. The program prints it, and exits with <see cref="ExitCodes.Usage"/>.</remarks>
+    /// <remarks>
+    /// For invalid arguments it throws an exception. The program prints it, and exits with
+    /// <see cref="ExitCodes.Usage"/>.
+    /// </remarks>
     Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal);
 }
 
@@ -32,7 +35,9 @@ public sealed record Terminal(TextWriter Output, TextWriter Errors)
     /// <summary>Whether <see cref="Errors"/> is a screen, on which a progress line can be redrawn.</summary>
     public bool HasScreen { get; init; }
 
-    /// <summary>Opens <see cref="Output"/> for binary data; null if it is a screen, which would interpret control bytes.</summary>
+    /// <summary>
+    /// Opens <see cref="Output"/> for binary data; null if it is a screen, which would interpret control bytes.
+    /// </summary>
     public Func<Stream>? OpenBytes { get; init; }
 }
 

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace Milena.Http;
 
-/// <summary>A cache that clears itself completely when it is full. Entries in use are then soon added again. Thread-safe.</summary>
+/// <summary>
+/// A cache that clears itself completely when it is full. Entries in use are then soon added again. Thread-safe.
+/// </summary>
 /// <param name="capacity">The limit for the sum of the entries' costs.</param>
 public sealed class BoundedCache<TKey, TValue>(long capacity)
     where TKey : notnull

@@ -3,10 +3,12 @@ using Microsoft.Net.Http.Headers;
 
 namespace Milena.Http;
 
-/// <summary>Distinguishes the requests of browsers from those of other programs, also if a page tries to hide its browser.</summary>
+/// <summary>
+/// Distinguishes the requests of browsers from those of other programs, also if a page tries to hide its browser.
+/// </summary>
 /// <remarks>
-/// A page cannot set or remove Origin, Accept-Encoding or a header that begins with Sec-. It can change the value of Accept-Language, and in
-/// some browsers that of User-Agent.
+/// A page cannot set or remove Origin, Accept-Encoding or a header that begins with Sec-. It can change the value of
+/// Accept-Language, and in some browsers that of User-Agent.
 /// </remarks>
 internal static class BrowserRequests
 {
@@ -27,11 +29,16 @@ internal static class BrowserRequests
         return HasBrowserAgent(headers) || NegotiatesLikeBrowser(headers);
     }
 
-    /// <summary>Whether the browser has reached a proxy over TLS, and so has checked the host name against the proxy's certificate.</summary>
+    /// <summary>
+    /// Whether the browser has reached a proxy over TLS, and so has checked the host name against the proxy's
+    /// certificate.
+    /// </summary>
     public static bool IsThroughTlsProxy(IHeaderDictionary headers)
     {
-        // A page can set the proxy's header, so the browser must confirm it. Browsers send Sec-Fetch-Site only over TLS or to localhost.
-        var isConfirmed = headers.ContainsKey(FetchSite) || headers.Origin.ToString().StartsWith("https://", StringComparison.Ordinal);
+        // A page can set the proxy's header, so the browser must confirm it. Browsers send Sec-Fetch-Site only over TLS
+        // or to localhost.
+        var isConfirmed = headers.ContainsKey(FetchSite)
+            || headers.Origin.ToString().StartsWith("https://", StringComparison.Ordinal);
         return isConfirmed && headers["X-Forwarded-Proto"].ToString() is "https" or "wss";
     }
 
@@ -51,6 +58,7 @@ internal static class BrowserRequests
 
         // Browsers offer identity when they request a range, and otherwise deflate.
         var encodings = headers.AcceptEncoding.ToString();
-        return encodings.Contains("deflate", StringComparison.Ordinal) || encodings.Contains("identity", StringComparison.Ordinal);
+        return encodings.Contains("deflate", StringComparison.Ordinal)
+            || encodings.Contains("identity", StringComparison.Ordinal);
     }
 }

@@ -9,12 +9,14 @@ namespace Milena.Http;
 
 /// <summary>Serves HTTP/2 without TLS at the port of HTTP/1.1, for clients that begin with it.</summary>
 /// <remarks>
-/// Kestrel chooses the protocol by TLS negotiation (ALPN), and uses HTTP/1.1 without it. Here the first bytes of the connection decide, and Kestrel
-/// is given the features that TLS negotiation would have set.
+/// Kestrel chooses the protocol by TLS negotiation (ALPN), and uses HTTP/1.1 without it. Here the first bytes of the
+/// connection decide, and Kestrel is given the features that TLS negotiation would have set.
 /// </remarks>
 internal static class ClearTextHttp2
 {
-    /// <summary>Longer than any client needs to send its first request, and as long as Kestrel keeps idle connections.</summary>
+    /// <summary>
+    /// Longer than any client needs to send its first request, and as long as Kestrel keeps idle connections.
+    /// </summary>
     private static readonly TimeSpan FirstBytesTimeout = TimeSpan.FromSeconds(130);
 
     /// <summary>The start of the HTTP/2 connection preface. No HTTP/1.1 method starts like this.</summary>
@@ -70,6 +72,7 @@ internal static class ClearTextHttp2
 
         public ReadOnlyMemory<byte> ApplicationProtocol => Name;
 
-        public Task<X509Certificate2?> GetClientCertificateAsync(CancellationToken cancellationToken) => Task.FromResult<X509Certificate2?>(null);
+        public Task<X509Certificate2?> GetClientCertificateAsync(CancellationToken cancellationToken) =>
+            Task.FromResult<X509Certificate2?>(null);
     }
 }

@@ -14,14 +14,19 @@ public sealed record HttpSecurity
 {
     public const string AllowedHostsSetting = "milena.http.allowed-hosts";
 
-    /// <summary>The host names under which browsers are served, besides the local ones. A leading asterisk matches any text.</summary>
+    /// <summary>
+    /// The host names under which browsers are served, besides the local ones. A leading asterisk matches any text.
+    /// </summary>
     /// <remarks>If there are none, only ports on loopback addresses check the name.</remarks>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
     /// <summary>Null for a port that lets in every client.</summary>
     public IHttpLogins? Logins { get; init; }
 
-    /// <summary>The interval at which the login of an open request is checked again (<c>connections.max.reauth.ms</c>); zero for never.</summary>
+    /// <summary>
+    /// The interval at which the login of an open request is checked again (<c>connections.max.reauth.ms</c>); zero for
+    /// never.
+    /// </summary>
     /// <remarks>At most 49 days, which is the limit of a timer.</remarks>
     public TimeSpan MaxSession { get; init; }
 
@@ -42,8 +47,11 @@ public interface IHttpLogins
     /// <param name="certificate">The client's certificate; null for none.</param>
     /// <param name="host">The client's address without its port.</param>
     /// <param name="cancellation">Fires when the client is gone.</param>
-    /// <returns>Null if the login is refused. That result is delayed, so that passwords cannot be guessed quickly.</returns>
-    ValueTask<HttpCaller?> LogInAsync(string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation);
+    /// <returns>
+    /// Null if the login is refused. That result is delayed, so that passwords cannot be guessed quickly.
+    /// </returns>
+    ValueTask<HttpCaller?> LogInAsync(
+        string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation);
 }
 
 /// <summary>A client that has logged in.</summary>
@@ -65,16 +73,20 @@ public sealed record HttpCaller(Principal Principal, string Host, IAuthorizer Au
         var isAllowed = WouldAllow(operation, resource);
         if (Audit is { } audit && audit.Wants(Principal, operation, resource, isAllowed))
         {
-            audit.Add(new AuditEvent.Decision(audit.Now, Request.Method, Principal, Host, operation, resource, isAllowed) { Path = Request.Path });
+            audit.Add(new AuditEvent.Decision(
+                audit.Now, Request.Method, Principal, Host, operation, resource, isAllowed)
+            { Path = Request.Path });
         }
 
         return isAllowed;
     }
 
     /// <summary>
-    /// Like <see cref="May"/>, but not audited. Use it to filter what a client is shown, where nothing that it asked for is denied.
+    /// Like <see cref="May"/>, but not audited. Use it to filter what a client is shown, where nothing that it asked
+    /// for is denied.
     /// </summary>
-    public bool WouldAllow(Operation operation, Resource resource) => Authorizer.IsAllowed(Principal, Host, operation, resource);
+    public bool WouldAllow(Operation operation, Resource resource) =>
+        Authorizer.IsAllowed(Principal, Host, operation, resource);
 }
 
 public static class HttpAccess
@@ -86,7 +98,8 @@ public static class HttpAccess
     public static HttpCaller? Caller(this HttpContext context) => context.Features.Get<HttpCaller>();
 
     /// <summary>Whether the client may do something. Always true on a port without logins.</summary>
-    public static bool May(this HttpContext context, Operation operation, Resource resource) => context.Caller()?.May(operation, resource) ?? true;
+    public static bool May(this HttpContext context, Operation operation, Resource resource) =>
+        context.Caller()?.May(operation, resource) ?? true;
 
     /// <exception cref="RejectedException">The client may not do it.</exception>
     public static void Require(this HttpContext context, Operation operation, Resource resource)
@@ -97,8 +110,11 @@ public static class HttpAccess
         }
     }
 
-    /// <exception cref="RejectedException">The client is not authenticated, or lacks the cluster permission that the route needs.</exception>
-    internal static async Task AuthorizeAsync(HttpContext context, RequestDelegate next, HttpSecurity security, HttpApi api)
+    /// <exception cref="RejectedException">
+    /// The client is not authenticated, or lacks the cluster permission that the route needs.
+    /// </exception>
+    internal static async Task AuthorizeAsync(
+        HttpContext context, RequestDelegate next, HttpSecurity security, HttpApi api)
     {
         var route = context.GetEndpoint()?.Metadata;
         if (route?.GetMetadata<OpenToEverybody>() is not null)
@@ -168,10 +184,18 @@ public static class HttpAccess
     }
 
     /// <summary>Aborts a long request, such as a stream or a WebSocket, once it would no longer be admitted.</summary>
-    /// <remarks>HTTP cannot authenticate again within a request, so the node periodically checks the credentials that the client sent.</remarks>
+    /// <remarks>
+    /// HTTP cannot authenticate again within a request, so the node periodically checks the credentials that the client
+    /// sent.
+    /// </remarks>
     /// <param name="requiredOperation">The operation that must be allowed on the cluster; null for none.</param>
     private static async Task ServeWhileLoggedInAsync(
-        HttpContext context, RequestDelegate next, HttpSecurity security, HttpCaller caller, Operation? requiredOperation, HttpCaller? sessionCaller)
+        HttpContext context,
+        RequestDelegate next,
+        HttpSecurity security,
+        HttpCaller caller,
+        Operation? requiredOperation,
+        HttpCaller? sessionCaller)
     {
         // Read these values first: the context is not thread-safe, and from here on the request's handler uses it.
         var authorization = (string?)context.Request.Headers.Authorization;
@@ -235,7 +259,9 @@ public static class HttpAccess
     {
         if (!caller.May(operation, resource))
         {
-            throw new RejectedException(Forbidden, $"{caller.Principal} is denied the operation {operation} on {resource.Type}:{resource.Name}.");
+            throw new RejectedException(
+                Forbidden,
+                $"{caller.Principal} is denied the operation {operation} on {resource.Type}:{resource.Name}.");
         }
     }
 }

@@ -9,8 +9,8 @@ namespace Milena.Http;
 /// <summary>What one port serves: the registry, for example.</summary>
 /// <param name="Name">For log lines, such as <c>schema registry</c>.</param>
 /// <param name="MediaTypes">
-/// Those that the API reads and writes, the preferred one first; empty where it responds in JSON whatever a client sends and accepts. A route that has
-/// others says so with a <see cref="ServedTypes"/>.
+/// Those that the API reads and writes, the preferred one first; empty where it responds in JSON whatever a client
+/// sends and accepts. A route that has others says so with a <see cref="ServedTypes"/>.
 /// </param>
 /// <param name="Map">Adds the routes. Values in paths are read with <see cref="HttpPaths.PathValue"/>.</param>
 public sealed record HttpApi(string Name, IReadOnlyList<string> MediaTypes, Action<IEndpointRouteBuilder> Map)
@@ -18,12 +18,14 @@ public sealed record HttpApi(string Name, IReadOnlyList<string> MediaTypes, Acti
     /// <summary>Whether clients may also begin with HTTP/2, without TLS.</summary>
     public bool HasHttp2 { get; init; }
 
-    /// <summary>Whether handlers run with the broker's priority and outside the services' memory budget, as health probes must.</summary>
+    /// <summary>
+    /// Whether handlers run with the broker's priority and outside the services' memory budget, as health probes must.
+    /// </summary>
     public bool IsOfBroker { get; init; }
 
     /// <summary>
-    /// Whether authenticated clients need permissions on the cluster: Describe for GET and Alter for all else, unless a route has a
-    /// <see cref="ClusterRight"/>. Other APIs check permissions themselves.
+    /// Whether authenticated clients need permissions on the cluster: Describe for GET and Alter for all else, unless a
+    /// route has a <see cref="ClusterRight"/>. Other APIs check permissions themselves.
     /// </summary>
     public bool NeedsClusterRights { get; init; }
 
@@ -43,21 +45,28 @@ public sealed record PageHosting(Action<IServiceCollection> AddServices, Action<
     public Uri? PublicUrl { get; init; }
 }
 
-/// <summary>Endpoint metadata: the media types of a route or group of routes, if they differ from those of the whole API.</summary>
+/// <summary>
+/// Endpoint metadata: the media types of a route or group of routes, if they differ from those of the whole API.
+/// </summary>
 /// <param name="MediaTypes">Those that the routes read and write, the preferred one first.</param>
 public sealed record ServedTypes(params IReadOnlyList<string> MediaTypes);
 
-/// <summary>Endpoint metadata: the cluster permission that a route needs, in an API with <see cref="HttpApi.NeedsClusterRights"/>.</summary>
+/// <summary>
+/// Endpoint metadata: the cluster permission that a route needs, in an API with
+/// <see cref="HttpApi.NeedsClusterRights"/>.
+/// </summary>
 /// <param name="Operation">Null for a route that checks permissions itself.</param>
 public sealed record ClusterRight(Operation? Operation);
 
 /// <summary>
-/// Endpoint metadata: the route needs no login. For probes, which reveal only whether a service works, and for routes that authenticate
-/// their clients themselves.
+/// Endpoint metadata: the route needs no login. For probes, which reveal only whether a service works, and for routes
+/// that authenticate their clients themselves.
 /// </summary>
 public sealed record OpenToEverybody;
 
-/// <summary>The limits of one port. A client that exceeds a limit is refused, and the others are still served.</summary>
+/// <summary>
+/// The limits of one port. A client that exceeds a limit is refused, and the others are still served.
+/// </summary>
 public sealed record HttpLimits
 {
     /// <summary>Further connections are closed at once.</summary>

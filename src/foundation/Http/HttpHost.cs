@@ -25,8 +25,8 @@ namespace Milena.Http;
 public sealed partial class HttpHost : IAsyncDisposable
 {
     /// <summary>
-    /// The meter of ASP.NET Core's request metrics: http.server.request.duration, by route and status. This host adds the tag <c>api</c>, with the
-    /// <see cref="HttpApi.Name"/>.
+    /// The meter of ASP.NET Core's request metrics: http.server.request.duration, by route and status. This host adds
+    /// the tag <c>api</c>, with the <see cref="HttpApi.Name"/>.
     /// </summary>
     public const string Meter = "Microsoft.AspNetCore.Hosting";
 
@@ -55,7 +55,8 @@ public sealed partial class HttpHost : IAsyncDisposable
 
     /// <summary>What is served, such as <c>GET /subjects</c>; once for each method.</summary>
     public IEnumerable<string> Routes =>
-        from route in ((IEndpointRouteBuilder)_application).DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()
+        from route in ((IEndpointRouteBuilder)_application).DataSources.SelectMany(source => source.Endpoints)
+            .OfType<RouteEndpoint>()
         from method in route.Metadata.GetMetadata<HttpMethodMetadata>()?.HttpMethods ?? ["*"]
         select $"{method} {route.RoutePattern.RawText}";
 
@@ -69,7 +70,8 @@ public sealed partial class HttpHost : IAsyncDisposable
         {
             // Kestrel's own binding of both loopback addresses does not take port 0.
             sockets = ListeningSockets.Bind(listen);
-            return await ServeAsync(sockets.All, (listen as BoundEndPoint)?.Ready, api, logs, limits ?? new HttpLimits(), security);
+            return await ServeAsync(
+                sockets.All, (listen as BoundEndPoint)?.Ready, api, logs, limits ?? new HttpLimits(), security);
         }
         catch (SocketException e)
         {
@@ -83,7 +85,9 @@ public sealed partial class HttpHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes no new requests, and ends when those under way are served or <see cref="HttpLimits.StopTimeout"/> is over.</summary>
+    /// <summary>
+    /// Takes no new requests, and ends when those under way are served or <see cref="HttpLimits.StopTimeout"/> is over.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await _application.StopAsync();
@@ -94,7 +98,12 @@ public sealed partial class HttpHost : IAsyncDisposable
     /// <param name="sockets">Kestrel closes them when it stops.</param>
     /// <param name="ready">Connections wait for it; null to serve them at once.</param>
     private static async Task<HttpHost> ServeAsync(
-        IReadOnlyList<Socket> sockets, Task? ready, HttpApi api, ILoggerFactory logs, HttpLimits limits, HttpSecurity? security)
+        IReadOnlyList<Socket> sockets,
+        Task? ready,
+        HttpApi api,
+        ILoggerFactory logs,
+        HttpLimits limits,
+        HttpSecurity? security)
     {
         var application = BuildApplication(sockets, ready, api, logs, limits, security);
         var host = new HttpHost(application, api, limits, logs.CreateLogger("Milena.Http"));
@@ -114,24 +123,34 @@ public sealed partial class HttpHost : IAsyncDisposable
     }
 
     private static WebApplication BuildApplication(
-        IReadOnlyList<Socket> sockets, Task? ready, HttpApi api, ILoggerFactory logs, HttpLimits limits, HttpSecurity? security)
+        IReadOnlyList<Socket> sockets,
+        Task? ready,
+        HttpApi api,
+        ILoggerFactory logs,
+        HttpLimits limits,
+        HttpSecurity? security)
     {
         // The default is the working directory, which may be gone when a node loads a server.
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
+        var builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
         {
             options.AddServerHeader = false;
             options.Limits.MaxConcurrentConnections = limits.MaxConnections;
             options.Limits.MaxRequestBodySize = limits.MaxBodyBytes;
-            // Cleartext HTTP/2 makes Kestrel believe that TLS is in use, so it would reject requests with the scheme http.
+            // Cleartext HTTP/2 makes Kestrel believe that TLS is in use, so it would reject requests with the scheme
+            // http.
             options.AllowAlternateSchemes = api.HasHttp2 && security?.Tls is null;
             foreach (var socket in sockets)
             {
-                options.Listen(socket.LocalEndPoint!, endPoint => UseProtocols(DelayConnectionsUntil(ready, endPoint), api, security));
+                options.Listen(
+                    socket.LocalEndPoint!,
+                    endPoint => UseProtocols(DelayConnectionsUntil(ready, endPoint), api, security));
             }
         });
         builder.Services.Configure<SocketTransportOptions>(
-            options => options.CreateBoundListenSocket = endPoint => sockets.First(socket => endPoint.Equals(socket.LocalEndPoint)));
+            options => options.CreateBoundListenSocket = endPoint =>
+                sockets.First(socket => endPoint.Equals(socket.LocalEndPoint)));
         ReserveKeepingTransport.AddTo(builder.Services, api);
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(new LargeBlocks());
         builder.Services.AddRoutingCore();
@@ -150,7 +169,9 @@ public sealed partial class HttpHost : IAsyncDisposable
             application.Use((context, next) => HttpPaths.KeepEncodedAsync(context, next));
         }
 
-        application.Use((context, next) => HttpMethods.IsHead(context.Request.Method) ? RespondToHeadAsync(context, next) : next(context));
+        application.Use(
+            (context, next) =>
+                HttpMethods.IsHead(context.Request.Method) ? RespondToHeadAsync(context, next) : next(context));
         api.Pages?.UseFirst?.Invoke(application);
         application.UseRouting();
         if (security is { Logins: not null } or { Audit: not null })
@@ -180,7 +201,8 @@ public sealed partial class HttpHost : IAsyncDisposable
         return inline is null ? runAsService(context) : inline.RespondAsync(context, runAsService);
     };
 
-    private static async Task RunAsServiceAsync(HttpContext context, RequestDelegate next, HttpApi api, HttpLimits limits)
+    private static async Task RunAsServiceAsync(
+        HttpContext context, RequestDelegate next, HttpApi api, HttpLimits limits)
     {
         using var memory = new RequestMemory(context, limits.Memory);
         context.Response.OnStarting(AddRetryAfter, context.Response);
@@ -259,7 +281,8 @@ public sealed partial class HttpHost : IAsyncDisposable
             if (lease is { IsAcquired: false })
             {
                 throw new RejectedException(
-                    StatusCodes.Status429TooManyRequests, "There are more requests than this port takes in a second. Try again.");
+                    StatusCodes.Status429TooManyRequests,
+                    "There are more requests than this port takes in a second. Try again.");
             }
 
             await next(context);
@@ -314,7 +337,8 @@ public sealed partial class HttpHost : IAsyncDisposable
         BadHttpRequestException badRequest => (badRequest.StatusCode, badRequest.StatusCode, badRequest.Message),
         _ when error.IsShortage() => (StatusCodes.Status503ServiceUnavailable, StatusCodes.Status503ServiceUnavailable,
             "This node is short of memory, disk space or file descriptors. Try again."),
-        _ => (StatusCodes.Status500InternalServerError, StatusCodes.Status500InternalServerError, "Internal Server Error"),
+        _ => (StatusCodes.Status500InternalServerError, StatusCodes.Status500InternalServerError,
+            "Internal Server Error"),
     };
 
     private Task WriteErrorAsync(HttpContext context, int status, int code, string message)
@@ -329,7 +353,9 @@ public sealed partial class HttpHost : IAsyncDisposable
         return context.Response.WriteAsync(message, context.RequestAborted);
     }
 
-    /// <summary>Serves HEAD like GET, because load balancers use it for health checks. Kestrel then sends only the headers.</summary>
+    /// <summary>
+    /// Serves HEAD like GET, because load balancers use it for health checks. Kestrel then sends only the headers.
+    /// </summary>
     private static async Task RespondToHeadAsync(HttpContext context, RequestDelegate next)
     {
         context.Request.Method = HttpMethods.Get;
@@ -344,10 +370,12 @@ public sealed partial class HttpHost : IAsyncDisposable
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The {Api} refuses {Method} {Path} with error {Code}: {Reason}")]
-    private static partial void RequestRefused(ILogger log, string api, string method, string path, int code, string reason);
+    private static partial void RequestRefused(
+        ILogger log, string api, string method, string path, int code, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The {Api} could not serve {Method} {Path}: error {Code}")]
-    private static partial void RequestFailed(ILogger log, Exception cause, string api, string method, string path, int code);
+    private static partial void RequestFailed(
+        ILogger log, Exception cause, string api, string method, string path, int code);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Api}: {Method} {Path} responded with {Status} in {Ms:F1} ms")]
     private static partial void OnResponse(ILogger log, string api, string method, string path, int status, double ms);

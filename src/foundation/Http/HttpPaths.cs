@@ -6,8 +6,9 @@ namespace Milena.Http;
 
 /// <summary>Routes paths as clients sent them, so that names may hold any character, a slash too.</summary>
 /// <remarks>
-/// Kestrel decodes a path before it is routed, and leaves <c>%2F</c> as it is: afterwards a name with a slash cannot be distinguished from one with the text
-/// "%2F". Here nothing is decoded before routing, and <see cref="PathValue"/> decodes each value once.
+/// Kestrel decodes a path before it is routed, and leaves <c>%2F</c> as it is: afterwards a name with a slash cannot be
+/// distinguished from one with the text "%2F". Here nothing is decoded before routing, and <see cref="PathValue"/>
+/// decodes each value once.
 /// </remarks>
 public static class HttpPaths
 {

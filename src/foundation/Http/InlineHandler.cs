@@ -5,17 +5,25 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace Milena.Http;
 
-/// <summary>Endpoint metadata: serves a route's requests that cost less than the move to a service thread and back.</summary>
+/// <summary>
+/// Endpoint metadata: serves a route's requests that cost less than the move to a service thread and back.
+/// </summary>
 /// <param name="TryRespondAsync">
-/// Gets the request of an authenticated client, and its whole body. Returns false, without having responded or changed data, to leave the request to
-/// the route's handler. It runs on the broker's threads and has no <see cref="RequestMemory"/>, so it must not block, parse schemas or run rules.
+/// Gets the request of an authenticated client, and its whole body. Returns false, without having responded or changed
+/// data, to leave the request to the route's handler. It runs on the broker's threads and has no
+/// <see cref="RequestMemory"/>, so it must not block, parse schemas or run rules.
 /// </param>
 public sealed record InlineHandler(Func<HttpContext, byte[], ValueTask<bool>> TryRespondAsync)
 {
-    /// <summary>A larger body goes to the route's handler. So does one that needs a reservation, is chunked, or arrives in pieces.</summary>
+    /// <summary>
+    /// A larger body goes to the route's handler. So does one that needs a reservation, is chunked, or arrives in
+    /// pieces.
+    /// </summary>
     public int MaxBodyBytes { get; init; } = 4 << 10;
 
-    /// <summary>Whether the client may be silent within the body for any time. Kestrel must know that before the first read.</summary>
+    /// <summary>
+    /// Whether the client may be silent within the body for any time. Kestrel must know that before the first read.
+    /// </summary>
     public bool AllowsPauses { get; init; }
 
     internal async Task RespondAsync(HttpContext context, RequestDelegate otherwise)

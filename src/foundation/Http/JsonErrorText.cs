@@ -51,7 +51,8 @@ public static class JsonErrorText
         {
             var next = type.Kind switch
             {
-                JsonTypeInfoKind.Object => type.Properties.FirstOrDefault(property => property.Name == name)?.PropertyType,
+                JsonTypeInfoKind.Object =>
+                    type.Properties.FirstOrDefault(property => property.Name == name)?.PropertyType,
                 JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary => type.ElementType,
                 _ => null,
             };

@@ -11,8 +11,11 @@ public static class JsonExchange
     private const int MaxCachedChars = 256 << 10;
     private const int CharsPerChoice = 100;
 
-    /// <summary>A client sends the same list of accepted types each time, and parsing it costs more than a short request.</summary>
-    private static readonly BoundedCache<(string Accept, IReadOnlyList<string> Served), string?> Choices = new(MaxCachedChars);
+    /// <summary>
+    /// A client sends the same list of accepted types each time, and parsing it costs more than a short request.
+    /// </summary>
+    private static readonly BoundedCache<(string Accept, IReadOnlyList<string> Served), string?> Choices =
+        new(MaxCachedChars);
 
     /// <summary>The request's body.</summary>
     /// <exception cref="RejectedException">The body is missing, no JSON, or of another shape.</exception>
@@ -21,13 +24,15 @@ public static class JsonExchange
         try
         {
             return await JsonSerializer.DeserializeAsync(context.Request.Body, type, context.RequestAborted)
-                ?? throw new RejectedException(StatusCodes.Status422UnprocessableEntity, "The request's body is null. It must be a JSON object.");
+                ?? throw new RejectedException(
+                    StatusCodes.Status422UnprocessableEntity, "The request's body is null. It must be a JSON object.");
         }
         catch (JsonException e)
         {
             if (context.Request.ContentLength == 0)
             {
-                throw new RejectedException(StatusCodes.Status400BadRequest, "The request's body cannot be read: it is empty.", e);
+                throw new RejectedException(
+                    StatusCodes.Status400BadRequest, "The request's body cannot be read: it is empty.", e);
             }
 
             throw Unreadable(e, type);
@@ -42,11 +47,13 @@ public static class JsonExchange
         return new(StatusCodes.Status400BadRequest, $"The request's body cannot be read: {reason}.", cause);
     }
 
-    public static Task WriteJsonAsync<T>(this HttpContext context, T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) =>
+    public static Task WriteJsonAsync<T>(
+        this HttpContext context, T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) =>
         WriteAsync(context, JsonSerializer.SerializeToUtf8Bytes(value, type), status);
 
     /// <param name="json">UTF-8.</param>
-    public static Task WriteAsync(this HttpContext context, ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK)
+    public static Task WriteAsync(
+        this HttpContext context, ReadOnlyMemory<byte> json, int status = StatusCodes.Status200OK)
     {
         var response = context.Response;
         response.StatusCode = status;
@@ -63,7 +70,8 @@ public static class JsonExchange
     }
 
     /// <summary>
-    /// Chooses the response's media type from a list other than the route's, for handlers that learn the possible types only from the request.
+    /// Chooses the response's media type from a list other than the route's, for handlers that learn the possible types
+    /// only from the request.
     /// </summary>
     /// <param name="mediaTypes">The preferred one first.</param>
     /// <returns>False where the client accepts none of them. The response's type is then as before.</returns>
@@ -134,7 +142,8 @@ public static class JsonExchange
             || type.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase);
     }
 
-    private static string GetResponseMediaType(HttpContext context) => context.Features.Get<ResponseType>()?.MediaType ?? "application/json";
+    private static string GetResponseMediaType(HttpContext context) =>
+        context.Features.Get<ResponseType>()?.MediaType ?? "application/json";
 
     private static string? ChooseMediaTypeCached(string accept, IReadOnlyList<string> mediaTypes)
     {

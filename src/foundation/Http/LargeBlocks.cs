@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Milena.Http;
 
-/// <summary>Gives Kestrel blocks of 32 KiB instead of 4 KiB, so that one system call reads or writes eight times as much of a long body.</summary>
+/// <summary>
+/// Gives Kestrel blocks of 32 KiB instead of 4 KiB, so that one system call reads or writes eight times as much of a
+/// long body.
+/// </summary>
 /// <remarks>A connection that is idle has no block.</remarks>
 internal sealed class LargeBlocks : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {

@@ -3,8 +3,8 @@ using Milena.Security;
 namespace Milena.Http;
 
 /// <summary>
-/// Caches an object for each user and client address, such as a client with that user's rights. It is kept while requests use it,
-/// and a few minutes longer.
+/// Caches an object for each user and client address, such as a client with that user's rights. It is kept while
+/// requests use it, and a few minutes longer.
 /// </summary>
 /// <param name="create">Must be quick and must not call this object, because it runs under a lock.</param>
 public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time) : IAsyncDisposable
@@ -13,8 +13,8 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
     private static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// A shorter idle time when there are many entries: one account may be used from thousands of addresses, and each entry has
-    /// connections to all brokers.
+    /// A shorter idle time when there are many entries: one account may be used from thousands of addresses, and each
+    /// entry has connections to all brokers.
     /// </summary>
     private static readonly TimeSpan MaxIdleAmongMany = TimeSpan.FromSeconds(5);
 
@@ -70,7 +70,8 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
             if (entry.Uses == 0 && !_isDisposed)
             {
                 var maxIdle = _entries.Count > ManyEntries ? MaxIdleAmongMany : MaxIdle;
-                entry.Expiry = time.CreateTimer(_ => EvictIfIdle(requester, entry), null, maxIdle, Timeout.InfiniteTimeSpan);
+                entry.Expiry = time.CreateTimer(
+                    _ => EvictIfIdle(requester, entry), null, maxIdle, Timeout.InfiniteTimeSpan);
             }
         }
     }

@@ -4,14 +4,23 @@ using Milena.Model;
 
 namespace Milena.Http;
 
-/// <summary>What one request holds of <see cref="ServiceMemory"/> until its handler returns: its body, also parsed, and its buffers.</summary>
-/// <remarks>Over the budget, its methods throw a <see cref="RejectedException"/> with status 503, or 413 if a retry cannot help.</remarks>
+/// <summary>
+/// What one request holds of <see cref="ServiceMemory"/> until its handler returns: its body, also parsed, and its
+/// buffers.
+/// </summary>
+/// <remarks>
+/// Over the budget, its methods throw a <see cref="RejectedException"/> with status 503, or 413 if a retry cannot help.
+/// </remarks>
 public sealed class RequestMemory : IDisposable
 {
-    /// <summary>Smaller bodies and schemas need no reservation, so that an operator can end the work that holds the budget.</summary>
+    /// <summary>
+    /// Smaller bodies and schemas need no reservation, so that an operator can end the work that holds the budget.
+    /// </summary>
     internal const int FreeBytes = 16 << 10;
 
-    /// <summary>For each byte of a body: a buffer that has doubled, the text in UTF-16, and the record that is made of it.</summary>
+    /// <summary>
+    /// For each byte of a body: a buffer that has doubled, the text in UTF-16, and the record that is made of it.
+    /// </summary>
     internal const int BytesPerByte = 6;
 
     internal const string Owner = "The request";
@@ -53,7 +62,9 @@ public sealed class RequestMemory : IDisposable
 
     public void Reserve(long bytes) => GrowOrReject(_reservation, bytes);
 
-    /// <summary>Allows a body of any size. Its handler keeps one item at a time, and calls <see cref="ReserveForItem"/>.</summary>
+    /// <summary>
+    /// Allows a body of any size. Its handler keeps one item at a time, and calls <see cref="ReserveForItem"/>.
+    /// </summary>
     public void AllowStreamedBody()
     {
         // The limit is fixed once an inline handler has looked at the body, which is then far below it.
@@ -78,7 +89,9 @@ public sealed class RequestMemory : IDisposable
     public void Dispose() => _reservation.Dispose();
 
     internal static RejectedException CreateRejection(MemoryLimitException e) =>
-        new(e.IsRetriable ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status413PayloadTooLarge, e.Message, e);
+        new(e.IsRetriable
+            ? StatusCodes.Status503ServiceUnavailable
+            : StatusCodes.Status413PayloadTooLarge, e.Message, e);
 
     private static void GrowOrReject(MemoryReservation reservation, long bytes)
     {

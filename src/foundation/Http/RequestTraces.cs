@@ -6,10 +6,15 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Milena.Http;
 
-/// <summary>Gives a request a span only if its client sent a trace, or traces are collected. The records that it writes carry that span.</summary>
+/// <summary>
+/// Gives a request a span only if its client sent a trace, or traces are collected. The records that it writes carry
+/// that span.
+/// </summary>
 internal static class RequestTraces
 {
-    /// <summary>Turns off ASP.NET Core's request log. While any of its levels is on, each request pays for a span and a scope.</summary>
+    /// <summary>
+    /// Turns off ASP.NET Core's request log. While any of its levels is on, each request pays for a span and a scope.
+    /// </summary>
     public static ILoggerFactory WithoutRequestLog(ILoggerFactory logs) => new FilteredLogs(logs);
 
     /// <returns>A span that the caller ends; null if the request needs none, or has that of ASP.NET Core.</returns>
@@ -20,7 +25,9 @@ internal static class RequestTraces
             Activity.Current = null;
         }
 
-        if (request.Headers.TraceParent is not [{ } parent] || Activity.Current is not null || !ActivityContext.TryParse(parent, null, out _))
+        if (request.Headers.TraceParent is not [{ } parent]
+            || Activity.Current is not null
+            || !ActivityContext.TryParse(parent, null, out _))
         {
             return null;
         }
@@ -62,7 +69,9 @@ internal static class RequestTraces
     private sealed class FilteredLogs(ILoggerFactory logs) : ILoggerFactory
     {
         public ILogger CreateLogger(string categoryName) =>
-            categoryName == "Microsoft.AspNetCore.Hosting.Diagnostics" ? NullLogger.Instance : logs.CreateLogger(categoryName);
+            categoryName == "Microsoft.AspNetCore.Hosting.Diagnostics"
+                ? NullLogger.Instance
+                : logs.CreateLogger(categoryName);
 
         public void AddProvider(ILoggerProvider provider) => logs.AddProvider(provider);
 

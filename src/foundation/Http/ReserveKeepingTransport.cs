@@ -7,7 +7,9 @@ using Milena.Platform;
 
 namespace Milena.Http;
 
-/// <summary>Kestrel's sockets, which leave new connections in the backlog while the <see cref="DescriptorReserve"/> is short.</summary>
+/// <summary>
+/// Kestrel's sockets, which leave new connections in the backlog while the <see cref="DescriptorReserve"/> is short.
+/// </summary>
 internal sealed class ReserveKeepingTransport(SocketTransportFactory sockets, int reserve) : IConnectionListenerFactory
 {
     public static void AddTo(IServiceCollection services, HttpApi api)
@@ -19,7 +21,8 @@ internal sealed class ReserveKeepingTransport(SocketTransportFactory sockets, in
             provider => new ReserveKeepingTransport(provider.GetRequiredService<SocketTransportFactory>(), reserve));
     }
 
-    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
+    public async ValueTask<IConnectionListener> BindAsync(
+        EndPoint endpoint, CancellationToken cancellationToken = default) =>
         new Listener(await sockets.BindAsync(endpoint, cancellationToken), reserve);
 
     private sealed class Listener(IConnectionListener socket, int reserve) : IConnectionListener

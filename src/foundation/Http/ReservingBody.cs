@@ -3,7 +3,9 @@ using Milena.Model;
 namespace Milena.Http;
 
 /// <summary>A request's body that reserves memory for each piece before a parser gets it.</summary>
-/// <remarks>Nothing is reserved for bytes that are only announced, or a few slow clients would hold the whole budget.</remarks>
+/// <remarks>
+/// Nothing is reserved for bytes that are only announced, or a few slow clients would hold the whole budget.
+/// </remarks>
 internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMemory memory) : Stream
 {
     /// <summary>A parsed value of JSON costs this much, however short its text is.</summary>
@@ -37,7 +39,8 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    public override int Read(byte[] buffer, int offset, int count) => ReserveForPiece(buffer.AsSpan(offset, body.Read(buffer, offset, count)));
+    public override int Read(byte[] buffer, int offset, int count) =>
+        ReserveForPiece(buffer.AsSpan(offset, body.Read(buffer, offset, count)));
 
     public override void Flush() => body.Flush();
 
@@ -52,7 +55,8 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
         var minRequiredBytes = (announcedBytes ?? 0) * RequestMemory.BytesPerByte;
         if (minRequiredBytes > memory.Budget.MaxBytes)
         {
-            throw RequestMemory.CreateRejection(new MemoryLimitException(RequestMemory.Owner, minRequiredBytes, memory.Budget.MaxBytes));
+            throw RequestMemory.CreateRejection(
+                new MemoryLimitException(RequestMemory.Owner, minRequiredBytes, memory.Budget.MaxBytes));
         }
 
         _readBytes += piece.Length;

@@ -5,8 +5,8 @@ namespace Milena.Http;
 
 /// <summary>Keeps the pages of other web sites from using a port through a browser that can reach it.</summary>
 /// <remarks>
-/// A page that uses the port's own address has a foreign Origin header. A page that makes its site's name resolve to that address (DNS rebinding)
-/// has a foreign Host header.
+/// A page that uses the port's own address has a foreign Origin header. A page that makes its site's name resolve to
+/// that address (DNS rebinding) has a foreign Host header.
 /// </remarks>
 internal sealed class SiteGuard
 {
@@ -58,7 +58,9 @@ internal sealed class SiteGuard
             return true;
         }
 
-        return _checksHostOfBrowsers && BrowserRequests.IsFromBrowser(headers) && !BrowserRequests.IsThroughTlsProxy(headers);
+        return _checksHostOfBrowsers
+            && BrowserRequests.IsFromBrowser(headers)
+            && !BrowserRequests.IsThroughTlsProxy(headers);
     }
 
     private void RequireAllowedHost(string host)
@@ -82,7 +84,10 @@ internal sealed class SiteGuard
         return host.Equals(pattern, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <remarks>Browsers send the Origin header when they post or open a WebSocket. A proxy must forward the original Host header.</remarks>
+    /// <remarks>
+    /// Browsers send the Origin header when they post or open a WebSocket. A proxy must forward the original Host
+    /// header.
+    /// </remarks>
     private static bool HasForeignOrigin(HttpRequest request)
     {
         if (request.Headers.Origin is not [{ } origin])

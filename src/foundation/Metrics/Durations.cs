@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Milena.Metrics;
 
 /// <summary>
-/// Measures durations: their count, their sum, and their distribution over the last minutes. Thread-safe; recording costs two additions, or one
-/// for a duration of zero.
+/// Measures durations: their count, their sum, and their distribution over the last minutes. Thread-safe; recording
+/// costs two additions, or one for a duration of zero.
 /// </summary>
 /// <remarks>The histogram has four steps per power of two, so a quantile is at most a quarter too high.</remarks>
 public sealed class Durations(TimeProvider time)
@@ -15,7 +15,9 @@ public sealed class Durations(TimeProvider time)
     /// <summary>The first step holds the durations of zero.</summary>
     private const int Steps = 1 + (StepsInDoubling * Doublings);
 
-    /// <summary>A reading covers one to two such windows, provided that there is at least one reading per window.</summary>
+    /// <summary>
+    /// A reading covers one to two such windows, provided that there is at least one reading per window.
+    /// </summary>
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
     private readonly Lock _windowLock = new();
@@ -79,7 +81,9 @@ public sealed class Durations(TimeProvider time)
         return TimeSpan.FromMicroseconds(Math.ScaleB(mantissa, exponent));
     }
 
-    /// <summary>Count and sum cover all durations. Mean and quantiles cover the last minutes, and are zero if those have none.</summary>
+    /// <summary>
+    /// Count and sum cover all durations. Mean and quantiles cover the last minutes, and are zero if those have none.
+    /// </summary>
     public sealed class Reading
     {
         private readonly long[] _recentCounts;
@@ -117,6 +121,9 @@ public sealed class Durations(TimeProvider time)
 
         /// <summary>The reading of both sets of durations together.</summary>
         public Reading With(Reading other) => new(
-            Count + other.Count, (Sum + other.Sum).Ticks, [.. _recentCounts.Zip(other._recentCounts, (a, b) => a + b)], _recentTicks + other._recentTicks);
+            Count + other.Count,
+            (Sum + other.Sum).Ticks,
+            [.. _recentCounts.Zip(other._recentCounts, (a, b) => a + b)],
+            _recentTicks + other._recentTicks);
     }
 }

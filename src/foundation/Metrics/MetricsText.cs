@@ -4,7 +4,9 @@ using System.Text;
 
 namespace Milena.Metrics;
 
-/// <summary>Writes metrics in the text format that Prometheus reads. A metric is begun once, and all of its values follow.</summary>
+/// <summary>
+/// Writes metrics in the text format that Prometheus reads. A metric is begun once, and all of its values follow.
+/// </summary>
 public class MetricsText
 {
     public const string MediaType = "text/plain; version=0.0.4; charset=utf-8";
@@ -20,11 +22,14 @@ public class MetricsText
     /// <summary>Begins a metric that rises and falls.</summary>
     public MetricsText Gauge(string name, string help) => BeginMetric(name, "gauge", help);
 
-    /// <summary>Begins a summary: its values are quantiles, and it has the parts <c>_sum</c> and <c>_count</c>.</summary>
+    /// <summary>
+    /// Begins a summary: its values are quantiles, and it has the parts <c>_sum</c> and <c>_count</c>.
+    /// </summary>
     public MetricsText Summary(string name, string help) => BeginMetric(name, "summary", help);
 
     /// <summary>Adds a value to the metric that was begun last.</summary>
-    public MetricsText Add(double value, params ReadOnlySpan<(string Name, string Value)> labels) => AddTo("", value, labels);
+    public MetricsText Add(double value, params ReadOnlySpan<(string Name, string Value)> labels) =>
+        AddTo("", value, labels);
 
     /// <summary>Adds a value to a part of the current metric, such as <c>_sum</c>.</summary>
     public MetricsText AddTo(string part, double value, params ReadOnlySpan<(string Name, string Value)> labels)

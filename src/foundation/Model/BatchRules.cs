@@ -30,13 +30,18 @@ public readonly record struct BatchRules()
     /// <summary>Coordinators write control batches and their own sequences; clients may not.</summary>
     public bool FromCoordinator { get; init; }
 
-    /// <summary>The batch is copied from another log: it has its base offset, and may lack the records of any or all of its offsets.</summary>
+    /// <summary>
+    /// The batch is copied from another log: it has its base offset, and may lack the records of any or all of its
+    /// offsets.
+    /// </summary>
     public bool KeepsOffsets { get; init; }
 
     /// <summary>A condition of the topic's own for each record; null for none.</summary>
     public IRecordCheck? RecordCheck { get; init; }
 
-    /// <summary>Bytes that a compressed batch may unpack to; 0 is <see cref="Compression.DecompressedBound"/>.</summary>
+    /// <summary>
+    /// Bytes that a compressed batch may unpack to; 0 is <see cref="Compression.DecompressedBound"/>.
+    /// </summary>
     public int MaxDecompressedBytes { get; init; }
 }
 
@@ -66,7 +71,9 @@ public readonly struct BatchValidation
     /// <summary>The latest timestamp in the batch, in UTC milliseconds since 1970.</summary>
     public long MaxTimestamp { get; init; }
 
-    /// <summary>The offset delta of the first record with the maximum timestamp; of the last record for LogAppendTime.</summary>
+    /// <summary>
+    /// The offset delta of the first record with the maximum timestamp; of the last record for LogAppendTime.
+    /// </summary>
     public int OffsetDeltaOfMaxTimestamp { get; init; }
 
     /// <summary>The number of records in the batch.</summary>

@@ -2,10 +2,13 @@ using System.Buffers.Binary;
 
 namespace Milena.Model;
 
-/// <summary>Checks one batch as Kafka does before it appends it, in a single walk, and corrects in place what Kafka corrects.</summary>
+/// <summary>
+/// Checks one batch as Kafka does before it appends it, in a single walk, and corrects in place what Kafka corrects.
+/// </summary>
 /// <remarks>
-/// Corrected: a wrong maximum timestamp, LogAppendTime where the topic wants it (both rewrite the CRC), the codec where the topic has
-/// its own. Kafka leaves the offset deltas of uncompressed records unchecked; here a gap is refused in every codec, because lookups rely on them.
+/// Corrected: a wrong maximum timestamp, LogAppendTime where the topic wants it (both rewrite the CRC), the codec where
+/// the topic has its own. Kafka leaves the offset deltas of uncompressed records unchecked; here a gap is refused in
+/// every codec, because lookups rely on them.
 /// </remarks>
 public static class BatchValidator
 {
@@ -30,7 +33,10 @@ public static class BatchValidator
     public static BatchValidation Validate(Span<byte> batch, in BatchRules rules)
     {
         var error = CheckHeader(batch, rules, out var header, out var message);
-        if (error != ErrorCode.None) return Reject(error, message);
+        if (error != ErrorCode.None)
+        {
+            return Reject(error, message);
+        }
 
         var records = batch[RecordBatchHeader.Size..];
         if (header.Codec == CompressionCodec.None)
@@ -38,9 +44,15 @@ public static class BatchValidator
             var result = CheckRecords(records, header, rules, out var walk);
             return result.IsValid ? PrepareForLog(batch, header, records, rules, walk) : result;
         }
-        var bound = rules.MaxDecompressedBytes > 0 ? rules.MaxDecompressedBytes : Compression.DecompressedBound(records.Length);
+        var bound = rules.MaxDecompressedBytes > 0
+            ? rules.MaxDecompressedBytes
+            : Compression.DecompressedBound(records.Length);
         error = Compression.Decompress(header.Codec, records, bound, out var decompressed, out var reason);
-        if (error != ErrorCode.None) return Reject(error, reason);
+        if (error != ErrorCode.None)
+        {
+            return Reject(error, reason);
+        }
+
         using (decompressed)
         {
             var result = CheckRecords(decompressed!.Span, header, rules, out var walk);
@@ -48,7 +60,8 @@ public static class BatchValidator
         }
     }
 
-    private static ErrorCode CheckHeader(ReadOnlySpan<byte> batch, in BatchRules rules, out RecordBatchHeader header, out string message)
+    private static ErrorCode CheckHeader(
+        ReadOnlySpan<byte> batch, in BatchRules rules, out RecordBatchHeader header, out string message)
     {
         header = default;
         message = "";
@@ -90,19 +103,43 @@ public static class BatchValidator
 
     private static string FindHeaderProblem(in RecordBatchHeader header, in BatchRules rules)
     {
-        if (!Compression.IsKnown(header.Codec)) return $"Unknown compression codec {(int)header.Codec}.";
-        if (header.LastOffsetDelta < 0) return $"The batch's last offset delta is {header.LastOffsetDelta}.";
+        if (!Compression.IsKnown(header.Codec))
+        {
+            return $"Unknown compression codec {(int)header.Codec}.";
+        }
+
+        if (header.LastOffsetDelta < 0)
+        {
+            return $"The batch's last offset delta is {header.LastOffsetDelta}.";
+        }
+
         var minRecordCount = rules.KeepsOffsets ? 0 : 1;
-        if (header.RecordCount < minRecordCount) return $"The batch declares {header.RecordCount} records.";
-        if (rules.KeepsOffsets && header.IsTransactional) return "A batch that keeps its offsets cannot be part of a transaction.";
+        if (header.RecordCount < minRecordCount)
+        {
+            return $"The batch declares {header.RecordCount} records.";
+        }
+
+        if (rules.KeepsOffsets && header.IsTransactional)
+        {
+            return "A batch that keeps its offsets cannot be part of a transaction.";
+        }
+
         var offsetCount = header.LastOffsetDelta + 1L;
         var hasValidOffsetCount = rules.KeepsOffsets ? offsetCount <= int.MaxValue : offsetCount == header.RecordCount;
         if (!hasValidOffsetCount)
         {
             return $"The batch declares {header.RecordCount} records, but its offsets cover {offsetCount}.";
         }
-        if (rules.FromCoordinator) return "";
-        if (header.IsControl) return "The batch has the control flag, which only brokers may set.";
+        if (rules.FromCoordinator)
+        {
+            return "";
+        }
+
+        if (header.IsControl)
+        {
+            return "The batch has the control flag, which only brokers may set.";
+        }
+
         if (header.HasProducerId && header.BaseSequence < 0)
         {
             return $"Invalid sequence number {header.BaseSequence} in a batch with producer id {header.ProducerId}.";
@@ -114,7 +151,8 @@ public static class BatchValidator
         return "";
     }
 
-    private static BatchValidation CheckRecords(ReadOnlySpan<byte> records, in RecordBatchHeader header, in BatchRules rules, out Walk walk)
+    private static BatchValidation CheckRecords(
+        ReadOnlySpan<byte> records, in RecordBatchHeader header, in BatchRules rules, out Walk walk)
     {
         walk = new Walk { MaxTimestamp = RecordBatchHeader.None };
         var checkTimestamps = rules.TimestampType == TimestampType.CreateTime;
@@ -134,14 +172,16 @@ public static class BatchValidator
                     return Reject(ErrorCode.InvalidRecord, $"Record {index} of the batch is malformed.");
                 }
 
-                return Reject(ErrorCode.InvalidRecord, $"The batch declares {header.RecordCount} records, but holds {index}.");
+                return Reject(
+                    ErrorCode.InvalidRecord, $"The batch declares {header.RecordCount} records, but holds {index}.");
             }
 
             var isInOrder = record.OffsetDelta > lastDelta && record.OffsetDelta <= header.LastOffsetDelta;
             var hasValidOffset = rules.KeepsOffsets ? isInOrder : record.OffsetDelta == index;
             if (!hasValidOffset)
             {
-                return Reject(ErrorCode.InvalidRecord, $"Record {index} of the batch has the offset delta {record.OffsetDelta}.");
+                return Reject(
+                    ErrorCode.InvalidRecord, $"Record {index} of the batch has the offset delta {record.OffsetDelta}.");
             }
             lastDelta = record.OffsetDelta;
             var timestamp = header.BaseTimestamp + record.TimestampDelta;
@@ -160,7 +200,11 @@ public static class BatchValidator
             }
             else if (checkTimestamps && timestamp != RecordBatchHeader.None)
             {
-                if (timestamp >= earliest && timestamp <= latest) continue;
+                if (timestamp >= earliest && timestamp <= latest)
+                {
+                    continue;
+                }
+
                 walk.InvalidTimestamp = true;
                 walk.AddError(index, DescribeInvalidTimestamp(index, timestamp, isAhead: timestamp > latest, rules));
             }
@@ -170,7 +214,12 @@ public static class BatchValidator
                 walk.AddError(index, "The batch is marked LogAppendTime, which only brokers may do. Send CreateTime.");
             }
         }
-        if (!reader.AtEnd) return Reject(ErrorCode.InvalidRecord, $"Bytes remain after the {header.RecordCount} records of the batch.");
+        if (!reader.AtEnd)
+        {
+            return Reject(
+                ErrorCode.InvalidRecord, $"Bytes remain after the {header.RecordCount} records of the batch.");
+        }
+
         return walk.Errors is null ? default : Reject(walk);
     }
 
@@ -193,7 +242,11 @@ public static class BatchValidator
     }
 
     private static BatchValidation PrepareForLog(
-        Span<byte> batch, in RecordBatchHeader header, ReadOnlySpan<byte> uncompressedRecords, in BatchRules rules, in Walk walk)
+        Span<byte> batch,
+        in RecordBatchHeader header,
+        ReadOnlySpan<byte> uncompressedRecords,
+        in BatchRules rules,
+        in Walk walk)
     {
         var usesAppendTime = rules.TimestampType == TimestampType.LogAppendTime;
         var maxCreateTime = header.RecordCount == 0 ? header.MaxTimestamp : walk.MaxTimestamp;
@@ -217,7 +270,9 @@ public static class BatchValidator
             {
                 var size = replacement.Length;
                 replacement.Dispose();
-                return Reject(ErrorCode.MessageTooLarge, $"The recompressed batch of {size} bytes exceeds {rules.MaxMessageBytes}.");
+                return Reject(
+                    ErrorCode.MessageTooLarge,
+                    $"The recompressed batch of {size} bytes exceeds {rules.MaxMessageBytes}.");
             }
         }
         else if (attributes != header.Attributes || maxTimestamp != header.MaxTimestamp)
@@ -235,7 +290,12 @@ public static class BatchValidator
     }
 
     private static PooledBytes Recompress(
-        in RecordBatchHeader header, short attributes, long maxTimestamp, CompressionCodec codec, ReadOnlySpan<byte> records, in BatchRules rules)
+        in RecordBatchHeader header,
+        short attributes,
+        long maxTimestamp,
+        CompressionCodec codec,
+        ReadOnlySpan<byte> records,
+        in BatchRules rules)
     {
         var output = new PooledBytes(RecordBatchHeader.Size + records.Length);
         output.Advance(RecordBatchHeader.Size);
@@ -251,7 +311,8 @@ public static class BatchValidator
         return output;
     }
 
-    private static BatchValidation Reject(ErrorCode error, string message) => new() { Error = error, Message = message };
+    private static BatchValidation Reject(ErrorCode error, string message) =>
+        new() { Error = error, Message = message };
 
     private static BatchValidation Reject(in Walk walk)
     {

@@ -23,15 +23,17 @@ public enum CompressionCodec
     Zstd = 4,
 }
 
-/// <summary>Compresses and decompresses the records section of a batch, in pooled buffers and with a limit on the output size.</summary>
+/// <summary>
+/// Compresses and decompresses the records section of a batch, in pooled buffers and with a limit on the output size.
+/// </summary>
 public static class Compression
 {
     /// <summary>The decompressed size that is allowed for every batch, however small.</summary>
     public const int MinDecompressedBound = 16 << 20;
 
     /// <summary>
-    /// The allowed ratio of decompressed to compressed size. It is the highest that any codec reaches: zstd encodes 128 KiB of
-    /// one byte in a block of 4 bytes.
+    /// The allowed ratio of decompressed to compressed size. It is the highest that any codec reaches: zstd encodes 128
+    /// KiB of one byte in a block of 4 bytes.
     /// </summary>
     public const int MaxExpansion = 32 << 10;
 
@@ -51,7 +53,8 @@ public static class Compression
     private static Decompressor? _zstdDecompressor;
 
     /// <summary>Whether a number from a batch's attributes names a codec.</summary>
-    public static bool IsKnown(CompressionCodec codec) => codec is >= CompressionCodec.None and <= CompressionCodec.Zstd;
+    public static bool IsKnown(CompressionCodec codec) =>
+        codec is >= CompressionCodec.None and <= CompressionCodec.Zstd;
 
     /// <summary>Kafka's default level for the codec; 0 if it has no levels.</summary>
     public static int DefaultLevel(CompressionCodec codec) => codec switch
@@ -62,21 +65,34 @@ public static class Compression
         _ => 0,
     };
 
-    /// <summary>The default bound: <see cref="MaxExpansion"/> times the packed size, between the smallest and the largest bound.</summary>
+    /// <summary>
+    /// The default bound: <see cref="MaxExpansion"/> times the packed size, between the smallest and the largest bound.
+    /// </summary>
     public static int DecompressedBound(int compressedBytes) =>
         (int)Math.Clamp((long)compressedBytes * MaxExpansion, MinDecompressedBound, MaxDecompressedBound);
 
     /// <summary>Unpacks <paramref name="input"/> into a pooled buffer that the caller disposes.</summary>
     /// <returns>False with a reason where <see cref="Decompress"/> returns an error.</returns>
     public static bool TryDecompress(
-        CompressionCodec codec, ReadOnlySpan<byte> input, int maxOutputBytes, out PooledBytes? output, out string reason) =>
+        CompressionCodec codec,
+        ReadOnlySpan<byte> input,
+        int maxOutputBytes,
+        out PooledBytes? output,
+        out string reason) =>
         Decompress(codec, input, maxOutputBytes, out output, out reason) == ErrorCode.None;
 
     /// <summary>Unpacks <paramref name="input"/> into a pooled buffer that the caller disposes.</summary>
-    /// <returns><see cref="ErrorCode.MessageTooLarge"/> when the payload unpacks to more than <paramref name="maxOutputBytes"/>,
-    /// <see cref="ErrorCode.CorruptMessage"/> when it is no valid stream of the codec; both with a reason, and nothing is then held.</returns>
+    /// <returns>
+    /// <see cref="ErrorCode.MessageTooLarge"/> when the payload unpacks to more than <paramref name="maxOutputBytes"/>,
+    /// <see cref="ErrorCode.CorruptMessage"/> when it is no valid stream of the codec; both with a reason, and nothing
+    /// is then held.
+    /// </returns>
     public static ErrorCode Decompress(
-        CompressionCodec codec, ReadOnlySpan<byte> input, int maxOutputBytes, out PooledBytes? output, out string reason)
+        CompressionCodec codec,
+        ReadOnlySpan<byte> input,
+        int maxOutputBytes,
+        out PooledBytes? output,
+        out string reason)
     {
         var error = ErrorCode.CorruptMessage;
         var estimatedBytes = Math.Max(4096L, (long)input.Length * 3);
@@ -114,8 +130,12 @@ public static class Compression
         return error;
     }
 
-    /// <summary>Appends <paramref name="input"/> packed by <paramref name="codec"/> to <paramref name="output"/>.</summary>
-    /// <param name="level">As Kafka's <c>compression.*.level</c>; gzip -1 or 1..9, lz4 1..17 (9 is the fast coder), zstd up to 22.</param>
+    /// <summary>
+    /// Appends <paramref name="input"/> packed by <paramref name="codec"/> to <paramref name="output"/>.
+    /// </summary>
+    /// <param name="level">
+    /// As Kafka's <c>compression.*.level</c>; gzip -1 or 1..9, lz4 1..17 (9 is the fast coder), zstd up to 22.
+    /// </param>
     public static void Compress(CompressionCodec codec, int level, ReadOnlySpan<byte> input, PooledBytes output)
     {
         switch (codec)
@@ -153,14 +173,22 @@ public static class Compression
 
     private static string CopyUncompressed(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (input.Length > maxOutputBytes) throw new PayloadTooLargeException(maxOutputBytes);
+        if (input.Length > maxOutputBytes)
+        {
+            throw new PayloadTooLargeException(maxOutputBytes);
+        }
+
         output.Append(input);
         return "";
     }
 
     private static unsafe string DecompressGzip(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (input.IsEmpty) return "The gzip payload is empty.";
+        if (input.IsEmpty)
+        {
+            return "The gzip payload is empty.";
+        }
+
         fixed (byte* start = input)
         {
             using var source = new UnmanagedMemoryStream(start, input.Length);
@@ -171,9 +199,16 @@ public static class Compression
                 // One byte more than the bound is asked for, to tell "exactly full" from "too large".
                 var capacity = Math.Min(free.Length, maxOutputBytes - output.Length + 1);
                 var read = gzip.Read(free[..capacity]);
-                if (read == 0) return "";
+                if (read == 0)
+                {
+                    return "";
+                }
+
                 output.Advance(read);
-                if (output.Length > maxOutputBytes) throw new PayloadTooLargeException(maxOutputBytes);
+                if (output.Length > maxOutputBytes)
+                {
+                    throw new PayloadTooLargeException(maxOutputBytes);
+                }
             }
         }
     }
@@ -181,15 +216,17 @@ public static class Compression
     private static void CompressGzip(int level, ReadOnlySpan<byte> input, PooledBytes output)
     {
         using var compressed = new MemoryStream(input.Length / 2);
-        using (var gzip = new GZipStream(compressed, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true))
+        using (var gzip =
+            new GZipStream(compressed, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true))
         {
             gzip.Write(input);
         }
         output.Append(compressed.GetBuffer().AsSpan(0, (int)compressed.Length));
     }
 
-    // In one go, with the output as the window: a streaming decoder would allocate the window that a hostile frame header asks for.
-    // Frames written as a stream do not say their content's size, so a too small output is retried larger.
+    // In one go, with the output as the window: a streaming decoder would allocate the window that a hostile frame
+    // header asks for. Frames written as a stream do not say their content's size, so a too small output is retried
+    // larger.
     private static string DecompressZstd(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
         _zstdDecompressor ??= new Decompressor();
@@ -202,11 +239,19 @@ public static class Compression
                 output.Advance(written);
                 return "";
             }
-            if (capacity >= maxOutputBytes) throw new PayloadTooLargeException(maxOutputBytes);
+            if (capacity >= maxOutputBytes)
+            {
+                throw new PayloadTooLargeException(maxOutputBytes);
+            }
+
             capacity = (int)Math.Min((long)capacity * 4, maxOutputBytes);
         }
     }
 }
 
-/// <summary>Aborts decompression at the size limit from within a codec. <see cref="Compression.Decompress"/> turns it into an error code.</summary>
-internal sealed class PayloadTooLargeException(int maxOutputBytes) : Exception($"The payload unpacks to more than {maxOutputBytes} bytes.");
+/// <summary>
+/// Aborts decompression at the size limit from within a codec. <see cref="Compression.Decompress"/> turns it into an
+/// error code.
+/// </summary>
+internal sealed class PayloadTooLargeException(int maxOutputBytes)
+    : Exception($"The payload unpacks to more than {maxOutputBytes} bytes.");

@@ -6,9 +6,9 @@ namespace Milena.Model;
 
 /// <summary>CRC-32C (Castagnoli). The check value of "123456789" is 0xE3069283.</summary>
 /// <remarks>
-/// The processor's instruction has a latency of three cycles and a throughput of one, so large inputs are cut in three lanes that
-/// are computed side by side and then joined: a lane's CRC is moved past the bytes that follow it by a table of the linear map
-/// "append <see cref="LaneBytes"/> zero bytes".
+/// The processor's instruction has a latency of three cycles and a throughput of one, so large inputs are cut in three
+/// lanes that are computed side by side and then joined: a lane's CRC is moved past the bytes that follow it by a table
+/// of the linear map "append <see cref="LaneBytes"/> zero bytes".
 /// </remarks>
 public static class Crc32C
 {
@@ -19,7 +19,9 @@ public static class Crc32C
     /// <summary>The checksum of the bytes.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Append(0, bytes);
 
-    /// <summary>Continues from <paramref name="seed"/>, the CRC of everything before <paramref name="bytes"/>.</summary>
+    /// <summary>
+    /// Continues from <paramref name="seed"/>, the CRC of everything before <paramref name="bytes"/>.
+    /// </summary>
     public static uint Append(uint seed, ReadOnlySpan<byte> bytes)
     {
         var crc = ~seed;
@@ -55,12 +57,14 @@ public static class Crc32C
         return ShiftPastLane(ShiftPastLane(crc) ^ crcSecond) ^ crcThird;
     }
 
-    private static ulong ToLittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
+    private static ulong ToLittleEndian(ulong word) =>
+        BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
     private static uint ShiftPastLane(uint crc)
     {
         var table = ShiftByLane;
-        return table[crc & 0xFF] ^ table[256 + ((crc >> 8) & 0xFF)] ^ table[512 + ((crc >> 16) & 0xFF)] ^ table[768 + (crc >> 24)];
+        return table[crc & 0xFF] ^ table[256 + ((crc >> 8) & 0xFF)] ^ table[512 + ((crc >> 16) & 0xFF)]
+            ^ table[768 + (crc >> 24)];
     }
 
     // The map is linear over GF(2): its value for a byte is the xor of its values for the byte's bits.
@@ -84,7 +88,10 @@ public static class Crc32C
                 uint sum = 0;
                 for (var bit = 0; bit < 8; bit++)
                 {
-                    if ((value & (1 << bit)) != 0) sum ^= images[(lane * 8) + bit];
+                    if ((value & (1 << bit)) != 0)
+                    {
+                        sum ^= images[(lane * 8) + bit];
+                    }
                 }
                 table[(lane * 256) + value] = sum;
             }

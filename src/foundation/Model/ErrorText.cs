@@ -1,9 +1,14 @@
 namespace Milena.Model;
 
-/// <summary>Limits the length of error messages. They quote what the client sent, which may already be as long as a protocol string can be.</summary>
+/// <summary>
+/// Limits the length of error messages. They quote what the client sent, which may already be as long as a protocol
+/// string can be.
+/// </summary>
 public static class ErrorText
 {
-    /// <summary>Characters that an error text may have: in UTF-8 still short enough for a string of the protocol.</summary>
+    /// <summary>
+    /// Characters that an error text may have: in UTF-8 still short enough for a string of the protocol.
+    /// </summary>
     public const int MaxLength = 4_000;
 
     private const string Ellipsis = "…";

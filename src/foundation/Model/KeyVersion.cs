@@ -2,8 +2,9 @@ namespace Milena.Model;
 
 /// <summary>Special expected versions of a conditional append.</summary>
 /// <remarks>
-/// A key's version is the offset of its last committed record, so versions rise but are not consecutive. A key without records has the version
-/// of the partition's last deleted offset, or -1 if nothing was deleted. So a version does not go back when retention removes a key.
+/// A key's version is the offset of its last committed record, so versions rise but are not consecutive. A key without
+/// records has the version of the partition's last deleted offset, or -1 if nothing was deleted. So a version does not
+/// go back when retention removes a key.
 /// </remarks>
 public static class KeyVersion
 {

@@ -4,7 +4,9 @@ using K4os.Hash.xxHash;
 
 namespace Milena.Model;
 
-/// <summary>The LZ4 frame format, decoded straight into the output: blocks are small and the bound is known before each.</summary>
+/// <summary>
+/// The LZ4 frame format, decoded straight into the output: blocks are small and the bound is known before each.
+/// </summary>
 /// <remarks>
 /// Decompression returns the reason of a failure, or an empty string. A frame's header is:
 /// <code>
@@ -44,7 +46,10 @@ internal static class Lz4Framing
         while (!input.IsEmpty)
         {
             var reason = DecompressFrame(ref input, output, maxOutputBytes);
-            if (reason.Length > 0) return reason;
+            if (reason.Length > 0)
+            {
+                return reason;
+            }
         }
         return "";
     }
@@ -78,7 +83,8 @@ internal static class Lz4Framing
         output.Append(EndMark);
     }
 
-    // Level 9 is Kafka's default and stands for the fast coder there; every other level is the high-compression coder's own.
+    // Level 9 is Kafka's default and stands for the fast coder there; every other level is the high-compression coder's
+    // own.
     private static LZ4Level GetEncoderLevel(int level)
     {
         if (level == Compression.DefaultLz4Level)
@@ -93,45 +99,97 @@ internal static class Lz4Framing
 
     private static string DecompressFrame(ref ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (input.Length < MinHeaderBytes) return TruncatedFrameMessage;
-        if (BinaryPrimitives.ReadUInt32LittleEndian(input) != Magic) return "The payload is no lz4 frame.";
+        if (input.Length < MinHeaderBytes)
+        {
+            return TruncatedFrameMessage;
+        }
+
+        if (BinaryPrimitives.ReadUInt32LittleEndian(input) != Magic)
+        {
+            return "The payload is no lz4 frame.";
+        }
+
         var flags = input[FlagsAt];
-        if ((flags & VersionMask) != Version1) return "The lz4 frame has an unknown version.";
+        if ((flags & VersionMask) != Version1)
+        {
+            return "The lz4 frame has an unknown version.";
+        }
+
         var sizeCode = (input[BlockSizeAt] >> 4) & 7;
-        if (sizeCode < 4) return "The lz4 frame has an invalid block size.";
+        if (sizeCode < 4)
+        {
+            return "The lz4 frame has an invalid block size.";
+        }
 
         // The codes 4 to 7 stand for 64 KiB, 256 KiB, 1 MiB and 4 MiB.
         var maxBlock = 1 << (8 + (2 * sizeCode));
         var contentSizeBytes = (flags & ContentSize) != 0 ? sizeof(ulong) : 0;
         var dictionaryIdBytes = (flags & DictionaryId) != 0 ? sizeof(uint) : 0;
         var checksumAt = FlagsAt + MinDescriptorBytes + contentSizeBytes + dictionaryIdBytes;
-        if (input.Length <= checksumAt) return TruncatedFrameMessage;
-        if (input[checksumAt] != ComputeHeaderChecksum(input[FlagsAt..checksumAt])) return "The lz4 frame header's checksum is wrong.";
+        if (input.Length <= checksumAt)
+        {
+            return TruncatedFrameMessage;
+        }
+
+        if (input[checksumAt] != ComputeHeaderChecksum(input[FlagsAt..checksumAt]))
+        {
+            return "The lz4 frame header's checksum is wrong.";
+        }
+
         input = input[(checksumAt + 1)..];
 
         var frameStart = output.Length;
         while (true)
         {
-            if (input.Length < sizeof(uint)) return TruncatedFrameMessage;
+            if (input.Length < sizeof(uint))
+            {
+                return TruncatedFrameMessage;
+            }
+
             var size = BinaryPrimitives.ReadUInt32LittleEndian(input);
             input = input[sizeof(uint)..];
-            if (size == 0) break;
+            if (size == 0)
+            {
+                break;
+            }
+
             var reason = DecompressBlock(ref input, size, flags, maxBlock, frameStart, output, maxOutputBytes);
-            if (reason.Length > 0) return reason;
+            if (reason.Length > 0)
+            {
+                return reason;
+            }
         }
-        if ((flags & ContentChecksum) == 0) return "";
-        if (input.Length < sizeof(uint)) return TruncatedFrameMessage;
+        if ((flags & ContentChecksum) == 0)
+        {
+            return "";
+        }
+
+        if (input.Length < sizeof(uint))
+        {
+            return TruncatedFrameMessage;
+        }
+
         var expected = BinaryPrimitives.ReadUInt32LittleEndian(input);
         input = input[sizeof(uint)..];
         return XXH32.DigestOf(output.Span[frameStart..]) == expected ? "" : "The lz4 content's checksum is wrong.";
     }
 
     private static string DecompressBlock(
-        ref ReadOnlySpan<byte> input, uint size, byte flags, int maxBlock, int frameStart, PooledBytes output, int maxOutputBytes)
+        ref ReadOnlySpan<byte> input,
+        uint size,
+        byte flags,
+        int maxBlock,
+        int frameStart,
+        PooledBytes output,
+        int maxOutputBytes)
     {
         var length = (int)(size & ~StoredBlock);
         var checksumBytes = (flags & BlockChecksum) != 0 ? sizeof(uint) : 0;
-        if (length > maxBlock || length > input.Length - checksumBytes) return "An lz4 block is longer than its frame.";
+        if (length > maxBlock || length > input.Length - checksumBytes)
+        {
+            return "An lz4 block is longer than its frame.";
+        }
+
         var block = input[..length];
         if (checksumBytes > 0 && XXH32.DigestOf(block) != BinaryPrimitives.ReadUInt32LittleEndian(input[length..]))
         {
@@ -141,7 +199,11 @@ internal static class Lz4Framing
         var capacity = Math.Min(maxBlock, maxOutputBytes - output.Length);
         if ((size & StoredBlock) != 0)
         {
-            if (length > capacity) throw new PayloadTooLargeException(maxOutputBytes);
+            if (length > capacity)
+            {
+                throw new PayloadTooLargeException(maxOutputBytes);
+            }
+
             output.Append(block);
             return "";
         }

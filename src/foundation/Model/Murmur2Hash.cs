@@ -10,7 +10,8 @@ public static class Murmur2Hash
     private const int Shift = 24;
 
     /// <summary>The partition of a key, from 0.</summary>
-    public static int PartitionOf(ReadOnlySpan<byte> key, int partitions) => (int)(ComputeHash(key) & int.MaxValue) % partitions;
+    public static int PartitionOf(ReadOnlySpan<byte> key, int partitions) =>
+        (int)(ComputeHash(key) & int.MaxValue) % partitions;
 
     private static uint ComputeHash(ReadOnlySpan<byte> data)
     {

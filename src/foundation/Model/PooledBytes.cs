@@ -22,7 +22,9 @@ public sealed class PooledBytes : IDisposable
     /// <inheritdoc cref="Span"/>
     public Memory<byte> Memory => _array.AsMemory(0, Length);
 
-    /// <summary>Free space of at least <paramref name="bytes"/> after the content; claim it with <see cref="Advance"/>.</summary>
+    /// <summary>
+    /// Free space of at least <paramref name="bytes"/> after the content; claim it with <see cref="Advance"/>.
+    /// </summary>
     public Span<byte> Free(int bytes)
     {
         EnsureFreeSpace(bytes);
@@ -58,7 +60,11 @@ public sealed class PooledBytes : IDisposable
 
     private void EnsureFreeSpace(int bytes)
     {
-        if (_array.Length - Length >= bytes) return;
+        if (_array.Length - Length >= bytes)
+        {
+            return;
+        }
+
         var newCapacity = Math.Max((long)_array.Length * 2, (long)Length + bytes);
         var larger = BytePool.Rent((int)Math.Min(Array.MaxLength, newCapacity));
         _array.AsSpan(0, Length).CopyTo(larger);

@@ -6,10 +6,14 @@ namespace Milena.Model;
 /// <summary>The records field of a produce request, before its batch is validated.</summary>
 public static class ProducedRecords
 {
-    // A length below the smallest message of any format is corrupt. A length between that and a v2 header is left for the validator to refuse.
+    // A length below the smallest message of any format is corrupt. A length between that and a v2 header is left for
+    // the validator to refuse.
     private const int MinMessageBytes = 14;
 
-    /// <summary>Whether the field begins with a length and a magic that are possible in some format. This is checked before anything else.</summary>
+    /// <summary>
+    /// Whether the field begins with a length and a magic that are possible in some format. This is checked before
+    /// anything else.
+    /// </summary>
     public static bool HasValidHeader(ReadOnlySpan<byte> records) => ReadBatchLength(records, out _) == ErrorCode.None;
 
     /// <inheritdoc cref="HasValidHeader"/>
@@ -17,7 +21,9 @@ public static class ProducedRecords
     public static bool BeginsWell(ReadOnlySpan<byte> records) => HasValidHeader(records);
 
     /// <summary>Finds the one batch that Produce v3 and up must hold, as Kafka splits the field.</summary>
-    /// <param name="length">Bytes of the batch from the field's start. An incomplete batch behind it is dropped, as Kafka does.</param>
+    /// <param name="length">
+    /// Bytes of the batch from the field's start. An incomplete batch behind it is dropped, as Kafka does.
+    /// </param>
     /// <returns><see cref="ErrorCode.InvalidRecord"/> for no whole batch, several, or another magic than 2;
     /// <see cref="ErrorCode.CorruptMessage"/> for a length or magic that no format has.</returns>
     public static ErrorCode FindBatch(ReadOnlySpan<byte> records, out int length, out string message)
@@ -64,12 +70,32 @@ public static class ProducedRecords
     private static ErrorCode ReadBatchLength(ReadOnlySpan<byte> bytes, out int length)
     {
         length = 0;
-        if (bytes.Length < RecordBatchHeader.LogOverhead) return ErrorCode.None;
+        if (bytes.Length < RecordBatchHeader.LogOverhead)
+        {
+            return ErrorCode.None;
+        }
+
         var declaredLength = BinaryPrimitives.ReadInt32BigEndian(bytes[RecordBatchHeader.BatchLengthAt..]);
-        if (declaredLength < MinMessageBytes) return ErrorCode.CorruptMessage;
-        if (bytes.Length <= RecordBatchHeader.MagicAt) return ErrorCode.None;
-        if (bytes[RecordBatchHeader.MagicAt] > RecordBatchHeader.CurrentMagic) return ErrorCode.CorruptMessage;
-        if ((long)declaredLength + RecordBatchHeader.LogOverhead <= bytes.Length) length = declaredLength + RecordBatchHeader.LogOverhead;
+        if (declaredLength < MinMessageBytes)
+        {
+            return ErrorCode.CorruptMessage;
+        }
+
+        if (bytes.Length <= RecordBatchHeader.MagicAt)
+        {
+            return ErrorCode.None;
+        }
+
+        if (bytes[RecordBatchHeader.MagicAt] > RecordBatchHeader.CurrentMagic)
+        {
+            return ErrorCode.CorruptMessage;
+        }
+
+        if ((long)declaredLength + RecordBatchHeader.LogOverhead <= bytes.Length)
+        {
+            length = declaredLength + RecordBatchHeader.LogOverhead;
+        }
+
         return ErrorCode.None;
     }
 }

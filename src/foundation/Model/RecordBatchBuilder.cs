@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Milena.Model;
 
-/// <summary>Collects records and writes them as one v2 batch; for coordinators, the metadata log, clients and tests.</summary>
+/// <summary>
+/// Collects records and writes them as one v2 batch; for coordinators, the metadata log, clients and tests.
+/// </summary>
 /// <remarks>Not for the produce path, which stores the client's own bytes.</remarks>
 public sealed class RecordBatchBuilder : IDisposable
 {
@@ -56,17 +58,23 @@ public sealed class RecordBatchBuilder : IDisposable
     /// <summary>The number of records that were added.</summary>
     public int RecordCount { get; private set; }
 
-    /// <summary>The latest timestamp that was added, in UTC milliseconds since 1970; -1 before the first record.</summary>
+    /// <summary>
+    /// The latest timestamp that was added, in UTC milliseconds since 1970; -1 before the first record.
+    /// </summary>
     public long MaxTimestamp { get; private set; } = RecordBatchHeader.None;
 
     /// <summary>Bytes that <see cref="Build"/> would return without compression.</summary>
     public int UncompressedBytes => _batch.Length;
 
-    /// <summary>The records as they lie in a batch without compression, for <see cref="RecordReader"/>. Valid until one is added.</summary>
+    /// <summary>
+    /// The records as they lie in a batch without compression, for <see cref="RecordReader"/>. Valid until one is
+    /// added.
+    /// </summary>
     public ReadOnlySpan<byte> Records => _batch.Span[RecordBatchHeader.Size..];
 
     /// <summary>Builds a control batch with one record: the marker that ends a producer's transaction.</summary>
-    public static byte[] BuildMarker(EndTransactionMarker marker, long timestampMs, long producerId, short producerEpoch, long baseOffset = 0)
+    public static byte[] BuildMarker(
+        EndTransactionMarker marker, long timestampMs, long producerId, short producerEpoch, long baseOffset = 0)
     {
         using var builder = new RecordBatchBuilder
         {
@@ -80,7 +88,9 @@ public sealed class RecordBatchBuilder : IDisposable
     }
 
     /// <summary>Adds a record at the next offset.</summary>
-    /// <param name="timestampMs">UTC milliseconds since 1970. The first record's becomes the batch's base timestamp.</param>
+    /// <param name="timestampMs">
+    /// UTC milliseconds since 1970. The first record's becomes the batch's base timestamp.
+    /// </param>
     /// <param name="key">Null and empty differ.</param>
     public RecordBatchBuilder Add(
         long timestampMs, byte[]? key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null) =>
@@ -95,10 +105,15 @@ public sealed class RecordBatchBuilder : IDisposable
         bool isValueNull,
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null)
     {
-        if (RecordCount == 0) _baseTimestamp = timestampMs;
+        if (RecordCount == 0)
+        {
+            _baseTimestamp = timestampMs;
+        }
+
         var timestampDelta = timestampMs - _baseTimestamp;
         var size = 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(_nextOffsetDelta)
-            + GetEncodedSize(key, isKeyNull) + GetEncodedSize(value, isValueNull) + Varint.SizeOfInt32(headers?.Count ?? 0);
+            + GetEncodedSize(key, isKeyNull) + GetEncodedSize(value, isValueNull)
+            + Varint.SizeOfInt32(headers?.Count ?? 0);
         foreach (var header in headers ?? [])
         {
             var keyBytes = Encoding.UTF8.GetByteCount(header.Key);
@@ -136,10 +151,16 @@ public sealed class RecordBatchBuilder : IDisposable
     /// <exception cref="InvalidOperationException">No record was added.</exception>
     public byte[] Build() => Seal().ToArray();
 
-    /// <summary>As <see cref="Build"/>, without a copy: the bytes are this builder's, until it is disposed or used again.</summary>
+    /// <summary>
+    /// As <see cref="Build"/>, without a copy: the bytes are this builder's, until it is disposed or used again.
+    /// </summary>
     public Memory<byte> Seal()
     {
-        if (RecordCount == 0) throw new InvalidOperationException("A batch needs at least one record.");
+        if (RecordCount == 0)
+        {
+            throw new InvalidOperationException("A batch needs at least one record.");
+        }
+
         var batch = _batch;
         if (Codec != CompressionCodec.None)
         {
@@ -196,11 +217,16 @@ public sealed class RecordBatchBuilder : IDisposable
         return attributes;
     }
 
-    private static int GetEncodedSize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? 1 : Varint.SizeOfInt32(bytes.Length) + bytes.Length;
+    private static int GetEncodedSize(ReadOnlySpan<byte> bytes, bool isNull) =>
+        isNull ? 1 : Varint.SizeOfInt32(bytes.Length) + bytes.Length;
 
     private static int WriteBytes(Span<byte> destination, ReadOnlySpan<byte> bytes, bool isNull)
     {
-        if (isNull) return Varint.WriteInt32(destination, -1);
+        if (isNull)
+        {
+            return Varint.WriteInt32(destination, -1);
+        }
+
         var prefixBytes = Varint.WriteInt32(destination, bytes.Length);
         bytes.CopyTo(destination[prefixBytes..]);
         return prefixBytes + bytes.Length;

@@ -129,7 +129,8 @@ public readonly record struct RecordBatchHeader(
     public CompressionCodec Codec => (CompressionCodec)(Attributes & CodecMask);
 
     /// <summary>Whether the timestamps are the producer's or the broker's.</summary>
-    public TimestampType TimestampType => (Attributes & TimestampTypeBit) != 0 ? TimestampType.LogAppendTime : TimestampType.CreateTime;
+    public TimestampType TimestampType =>
+        (Attributes & TimestampTypeBit) != 0 ? TimestampType.LogAppendTime : TimestampType.CreateTime;
 
     /// <summary>Whether the records belong to a transaction.</summary>
     public bool IsTransactional => (Attributes & TransactionalBit) != 0;
@@ -137,7 +138,9 @@ public readonly record struct RecordBatchHeader(
     /// <summary>Whether the batch holds control records, which applications do not see.</summary>
     public bool IsControl => (Attributes & ControlBit) != 0;
 
-    /// <summary>Whether the base timestamp is the time from which compaction may remove the batch's tombstones and markers.</summary>
+    /// <summary>
+    /// Whether the base timestamp is the time from which compaction may remove the batch's tombstones and markers.
+    /// </summary>
     public bool HasDeleteHorizon => (Attributes & DeleteHorizonBit) != 0;
 
     /// <summary>Whether an idempotent or transactional producer wrote the batch.</summary>
@@ -150,11 +153,18 @@ public readonly record struct RecordBatchHeader(
     public static int AddSequence(int sequence, int increment) => (int)(((long)sequence + increment) & int.MaxValue);
 
     /// <summary>Reads the header at the start of the bytes. The checksum is not checked.</summary>
-    /// <returns><see cref="ErrorCode.CorruptMessage"/> when the bytes are short, magic is not 2 or the length cannot hold a header.</returns>
+    /// <returns>
+    /// <see cref="ErrorCode.CorruptMessage"/> when the bytes are short, magic is not 2 or the length cannot hold a
+    /// header.
+    /// </returns>
     public static ErrorCode TryRead(ReadOnlySpan<byte> bytes, out RecordBatchHeader header)
     {
         header = default;
-        if (bytes.Length < Size || bytes[MagicAt] != CurrentMagic) return ErrorCode.CorruptMessage;
+        if (bytes.Length < Size || bytes[MagicAt] != CurrentMagic)
+        {
+            return ErrorCode.CorruptMessage;
+        }
+
         header = new RecordBatchHeader(
             BinaryPrimitives.ReadInt64BigEndian(bytes),
             BinaryPrimitives.ReadInt32BigEndian(bytes[BatchLengthAt..]),
@@ -195,14 +205,16 @@ public readonly record struct RecordBatchHeader(
     public static uint ComputeCrc(ReadOnlySpan<byte> batch) => Crc32C.Compute(batch[AttributesAt..]);
 
     /// <summary>Sets the base offset in place. The checksum stays valid.</summary>
-    public static void SetBaseOffset(Span<byte> batch, long baseOffset) => BinaryPrimitives.WriteInt64BigEndian(batch, baseOffset);
+    public static void SetBaseOffset(Span<byte> batch, long baseOffset) =>
+        BinaryPrimitives.WriteInt64BigEndian(batch, baseOffset);
 
     /// <summary>Sets the leader epoch in place. The checksum stays valid.</summary>
     public static void SetLeaderEpoch(Span<byte> batch, int leaderEpoch) =>
         BinaryPrimitives.WriteInt32BigEndian(batch[LeaderEpochAt..], leaderEpoch);
 
     /// <summary>Computes the checksum of a whole batch, and stores it in the header.</summary>
-    public static void SetCrc(Span<byte> batch) => BinaryPrimitives.WriteUInt32BigEndian(batch[CrcAt..], ComputeCrc(batch));
+    public static void SetCrc(Span<byte> batch) =>
+        BinaryPrimitives.WriteUInt32BigEndian(batch[CrcAt..], ComputeCrc(batch));
 
     /// <summary>Rewrites the producer and the first sequence of one whole batch, and its CRC.</summary>
     public static void SetProducer(Span<byte> batch, long producerId, short producerEpoch, int baseSequence)
@@ -220,7 +232,9 @@ public readonly record struct RecordBatchHeader(
         SetCrc(batch);
     }
 
-    /// <summary>Marks one whole batch as LogAppendTime at <paramref name="timestampMs"/>: attributes, maximum timestamp and CRC.</summary>
+    /// <summary>
+    /// Marks one whole batch as LogAppendTime at <paramref name="timestampMs"/>: attributes, maximum timestamp and CRC.
+    /// </summary>
     public static void StampLogAppendTime(Span<byte> batch, long timestampMs)
     {
         var attributes = BinaryPrimitives.ReadInt16BigEndian(batch[AttributesAt..]);

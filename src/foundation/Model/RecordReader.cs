@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace Milena.Model;
 
-/// <summary>One record of an uncompressed records section. Spans point into the section. A null key or value differs from an empty one.</summary>
+/// <summary>
+/// One record of an uncompressed records section. Spans point into the section. A null key or value differs from an
+/// empty one.
+/// </summary>
 public readonly ref struct RecordView
 {
     /// <summary>Milliseconds from the batch's base timestamp.</summary>
@@ -50,12 +53,22 @@ public ref struct RecordReader(ReadOnlySpan<byte> records)
     /// <summary>Whether reading stopped at a damaged record.</summary>
     public bool Failed { get; private set; }
 
-    /// <summary>Reads the next record. Returns false at the end and at a damaged record; <see cref="Failed"/> tells which.</summary>
+    /// <summary>
+    /// Reads the next record. Returns false at the end and at a damaged record; <see cref="Failed"/> tells which.
+    /// </summary>
     public bool TryRead(out RecordView record)
     {
         record = default;
-        if (Failed || AtEnd) return false;
-        if (TryReadRecord(out record)) return true;
+        if (Failed || AtEnd)
+        {
+            return false;
+        }
+
+        if (TryReadRecord(out record))
+        {
+            return true;
+        }
+
         Failed = true;
         return false;
     }
@@ -64,7 +77,13 @@ public ref struct RecordReader(ReadOnlySpan<byte> records)
     {
         record = default;
         var position = _position;
-        if (!Varint.TryReadInt32(_records, ref position, out var length) || length < 0 || length > _records.Length - position) return false;
+        if (!Varint.TryReadInt32(_records, ref position, out var length)
+            || length < 0
+            || length > _records.Length - position)
+        {
+            return false;
+        }
+
         var body = _records.Slice(position, length);
         var end = position + length;
         position = 1;     // attributes: one unused byte
@@ -80,7 +99,11 @@ public ref struct RecordReader(ReadOnlySpan<byte> records)
         }
         var headers = body[position..];
         var hasValidHeaders = headerCount == 0 ? headers.IsEmpty : RecordHeaderReader.AreValid(headers, headerCount);
-        if (!hasValidHeaders) return false;
+        if (!hasValidHeaders)
+        {
+            return false;
+        }
+
         record = new RecordView
         {
             TimestampDelta = timestampDelta,
@@ -96,13 +119,26 @@ public ref struct RecordReader(ReadOnlySpan<byte> records)
         return true;
     }
 
-    internal static bool TryReadBytes(ReadOnlySpan<byte> body, scoped ref int at, out bool present, out ReadOnlySpan<byte> bytes)
+    internal static bool TryReadBytes(
+        ReadOnlySpan<byte> body, scoped ref int at, out bool present, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
         present = false;
-        if (!Varint.TryReadInt32(body, ref at, out var length)) return false;
-        if (length < 0) return true;
-        if (length > body.Length - at) return false;
+        if (!Varint.TryReadInt32(body, ref at, out var length))
+        {
+            return false;
+        }
+
+        if (length < 0)
+        {
+            return true;
+        }
+
+        if (length > body.Length - at)
+        {
+            return false;
+        }
+
         present = true;
         bytes = body.Slice(at, length);
         at += length;
@@ -123,7 +159,11 @@ public ref struct RecordHeaderReader(ReadOnlySpan<byte> headers)
         key = default;
         value = default;
         hasValue = false;
-        if (_position == _headers.Length) return false;
+        if (_position == _headers.Length)
+        {
+            return false;
+        }
+
         return RecordReader.TryReadBytes(_headers, ref _position, out var hasKey, out key) && hasKey
             && RecordReader.TryReadBytes(_headers, ref _position, out hasValue, out value);
     }
@@ -133,7 +173,10 @@ public ref struct RecordHeaderReader(ReadOnlySpan<byte> headers)
         var reader = new RecordHeaderReader(headers);
         for (var i = 0; i < count; i++)
         {
-            if (!reader.TryRead(out _, out _, out _)) return false;
+            if (!reader.TryRead(out _, out _, out _))
+            {
+                return false;
+            }
         }
         return reader._position == headers.Length;
     }
@@ -164,22 +207,38 @@ public enum ControlRecordType : short
     KRaftVoters = 6,
 }
 
-/// <summary>A transaction's end marker, the only record of a control batch that a transaction coordinator writes (KIP-98).</summary>
+/// <summary>
+/// A transaction's end marker, the only record of a control batch that a transaction coordinator writes (KIP-98).
+/// </summary>
 public readonly record struct EndTransactionMarker(ControlRecordType Type, int CoordinatorEpoch)
 {
     private const int VersionBytes = 2;
     private const int KeyBytes = 4;
     private const int ValueBytes = 6;
 
-    /// <summary>Reads the marker of a whole control batch; false when the batch holds another control record or bad bytes.</summary>
+    /// <summary>
+    /// Reads the marker of a whole control batch; false when the batch holds another control record or bad bytes.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> batch, out EndTransactionMarker marker)
     {
         marker = default;
-        if (batch.Length < RecordBatchHeader.Size) return false;
+        if (batch.Length < RecordBatchHeader.Size)
+        {
+            return false;
+        }
+
         var reader = new RecordReader(batch[RecordBatchHeader.Size..]);
-        if (!reader.TryRead(out var record) || record.Key.Length < KeyBytes || record.Value.Length < ValueBytes) return false;
+        if (!reader.TryRead(out var record) || record.Key.Length < KeyBytes || record.Value.Length < ValueBytes)
+        {
+            return false;
+        }
+
         var type = (ControlRecordType)BinaryPrimitives.ReadInt16BigEndian(record.Key[VersionBytes..]);
-        if (type is not (ControlRecordType.Abort or ControlRecordType.Commit)) return false;
+        if (type is not (ControlRecordType.Abort or ControlRecordType.Commit))
+        {
+            return false;
+        }
+
         marker = new EndTransactionMarker(type, BinaryPrimitives.ReadInt32BigEndian(record.Value[VersionBytes..]));
         return true;
     }

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Milena.Model;
 
-/// <summary>The names, limits and header formats of delayed delivery, on which client, broker and scheduler agree.</summary>
+/// <summary>
+/// The names, limits and header formats of delayed delivery, on which client, broker and scheduler agree.
+/// </summary>
 internal static class Schedules
 {
     public const string TargetSetting = "milena.schedule.target";
@@ -42,7 +44,8 @@ internal static class Schedules
     }
 
     /// <summary>Reads the due time of a record from the first of its headers that sets one.</summary>
-    public static bool TryFindDue(IEnumerable<KeyValuePair<string, byte[]?>> headers, DateTimeOffset timestamp, out long dueMs)
+    public static bool TryFindDue(
+        IEnumerable<KeyValuePair<string, byte[]?>> headers, DateTimeOffset timestamp, out long dueMs)
     {
         var (name, text) = headers.FirstOrDefault(header => header.Key is AtHeader or AfterHeader);
         if (name == AtHeader)
@@ -53,7 +56,9 @@ internal static class Schedules
         return TryParseAfter(text, timestamp.ToUnixTimeMilliseconds(), out dueMs);
     }
 
-    /// <summary>Reads the value of <see cref="AtHeader"/>: milliseconds since 1970, or ISO 8601 with <c>Z</c> or an offset.</summary>
+    /// <summary>
+    /// Reads the value of <see cref="AtHeader"/>: milliseconds since 1970, or ISO 8601 with <c>Z</c> or an offset.
+    /// </summary>
     public static bool TryParseAt(ReadOnlySpan<byte> text, out long dueMs)
     {
         if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out dueMs))
@@ -68,7 +73,8 @@ internal static class Schedules
 
         var isoText = Encoding.ASCII.GetString(text).Replace("Z", "+00:00", StringComparison.Ordinal);
         var truncated = TruncateFraction(isoText, out var isRoundedDown);
-        if (!DateTimeOffset.TryParseExact(truncated, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        if (!DateTimeOffset.TryParseExact(
+            truncated, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
         {
             return false;
         }
@@ -77,13 +83,16 @@ internal static class Schedules
         return true;
     }
 
-    /// <summary>Reads the value of <see cref="AfterHeader"/>: a whole number and one of the units ms, s, m, h and d.</summary>
+    /// <summary>
+    /// Reads the value of <see cref="AfterHeader"/>: a whole number and one of the units ms, s, m, h and d.
+    /// </summary>
     /// <param name="timestampMs">The record's timestamp.</param>
     public static bool TryParseAfter(ReadOnlySpan<byte> text, long timestampMs, out long dueMs)
     {
         dueMs = 0;
         var digits = text.IndexOfAnyExceptInRange((byte)'0', (byte)'9');
-        if (digits <= 0 || !long.TryParse(text[..digits], NumberStyles.None, CultureInfo.InvariantCulture, out var count))
+        if (digits <= 0
+            || !long.TryParse(text[..digits], NumberStyles.None, CultureInfo.InvariantCulture, out var count))
         {
             return false;
         }

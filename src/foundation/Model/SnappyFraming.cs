@@ -17,17 +17,37 @@ internal static class SnappyFraming
     /// <returns>The reason of a failure, or an empty string.</returns>
     public static string Decompress(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (!input.StartsWith(XerialMagic)) return DecompressBlock(input, output, maxOutputBytes);
-        if (input.Length < HeaderBytes) return "The snappy stream header is cut off.";
+        if (!input.StartsWith(XerialMagic))
+        {
+            return DecompressBlock(input, output, maxOutputBytes);
+        }
+
+        if (input.Length < HeaderBytes)
+        {
+            return "The snappy stream header is cut off.";
+        }
+
         var position = HeaderBytes;
         while (position < input.Length)
         {
-            if (input.Length - position < sizeof(int)) return "A snappy block length is cut off.";
+            if (input.Length - position < sizeof(int))
+            {
+                return "A snappy block length is cut off.";
+            }
+
             var length = BinaryPrimitives.ReadInt32BigEndian(input[position..]);
             position += sizeof(int);
-            if (length < 0 || length > input.Length - position) return "A snappy block is longer than its stream.";
+            if (length < 0 || length > input.Length - position)
+            {
+                return "A snappy block is longer than its stream.";
+            }
+
             var reason = DecompressBlock(input.Slice(position, length), output, maxOutputBytes);
-            if (reason.Length > 0) return reason;
+            if (reason.Length > 0)
+            {
+                return reason;
+            }
+
             position += length;
         }
         return "";
@@ -54,8 +74,16 @@ internal static class SnappyFraming
     private static string DecompressBlock(ReadOnlySpan<byte> block, PooledBytes output, int maxOutputBytes)
     {
         var length = Snappy.GetUncompressedLength(block);
-        if (length < 0) return "A snappy block has a negative length.";
-        if (length > maxOutputBytes - output.Length) throw new PayloadTooLargeException(maxOutputBytes);
+        if (length < 0)
+        {
+            return "A snappy block has a negative length.";
+        }
+
+        if (length > maxOutputBytes - output.Length)
+        {
+            throw new PayloadTooLargeException(maxOutputBytes);
+        }
+
         output.Advance(Snappy.Decompress(block, output.Free(length)[..length]));
         return "";
     }

@@ -4,8 +4,14 @@ using System.Globalization;
 
 namespace Milena.Model;
 
-/// <summary>A forced cutover of a topic: from its start offsets on, the lost cluster may have had other records at the same offsets.</summary>
-/// <param name="Id">The time of the cutover in seconds since 1970, so that clusters which do not know of each other choose different ids.</param>
+/// <summary>
+/// A forced cutover of a topic: from its start offsets on, the lost cluster may have had other records at the same
+/// offsets.
+/// </summary>
+/// <param name="Id">
+/// The time of the cutover in seconds since 1970, so that clusters which do not know of each other choose different
+/// ids.
+/// </param>
 /// <param name="StartOffsets">By partition.</param>
 internal sealed record TopicFork(long Id, ImmutableArray<long> StartOffsets)
 {
@@ -13,7 +19,10 @@ internal sealed record TopicFork(long Id, ImmutableArray<long> StartOffsets)
     public long StartOf(int partition) => StartOffsets.ElementAtOrDefault(partition);
 }
 
-/// <summary>The forks of a topic. They are stored as one of its settings: <c>ID:OFFSET,OFFSET;ID:OFFSET,OFFSET</c>, the oldest first.</summary>
+/// <summary>
+/// The forks of a topic. They are stored as one of its settings: <c>ID:OFFSET,OFFSET;ID:OFFSET,OFFSET</c>, the oldest
+/// first.
+/// </summary>
 internal sealed class TopicForks
 {
     public const string Setting = "milena.forks";
@@ -88,12 +97,18 @@ internal sealed class TopicForks
     }
 
     /// <summary>These forks, and those of another cluster's copy of the topic.</summary>
-    public TopicForks Union(TopicForks other) => TrimToMaxLength([.. All.UnionBy(other.All, fork => fork.Id).OrderBy(fork => fork.Id)]);
+    public TopicForks Union(TopicForks other) =>
+        TrimToMaxLength([.. All.UnionBy(other.All, fork => fork.Id).OrderBy(fork => fork.Id)]);
 
     public override string ToString() =>
-        string.Join(';', All.Select(fork => $"{FormatNumber(fork.Id)}:{string.Join(',', fork.StartOffsets.Select(FormatNumber))}"));
+        string.Join(
+            ';',
+            All.Select(fork => $"{FormatNumber(fork.Id)}:{string.Join(',', fork.StartOffsets.Select(FormatNumber))}"));
 
-    /// <summary>Leaves out the offsets that do not fit, first those of older forks. A sink then repeats records, and never skips one.</summary>
+    /// <summary>
+    /// Leaves out the offsets that do not fit, first those of older forks. A sink then repeats records, and never skips
+    /// one.
+    /// </summary>
     private static TopicForks TrimToMaxLength(List<TopicFork> forks)
     {
         var newestForks = forks.TakeLast(MaxForks).ToArray();

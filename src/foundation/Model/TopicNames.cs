@@ -6,7 +6,9 @@ namespace Milena.Model;
 /// <summary>Kafka's rules for topic names.</summary>
 public static class TopicNames
 {
-    /// <summary>A folder name is topic, dash, partition and perhaps a suffix; 249 leaves space for them in 255.</summary>
+    /// <summary>
+    /// A folder name is topic, dash, partition and perhaps a suffix; 249 leaves space for them in 255.
+    /// </summary>
     public const int MaxLength = 249;
 
     /// <summary>The topic of consumer groups and their committed offsets.</summary>

@@ -11,15 +11,30 @@ public readonly record struct TopicPartition(string Topic, int Partition)
     {
         topicPartition = default;
         var dash = text.LastIndexOf('-');
-        if (dash <= 0 || dash == text.Length - 1) return false;
+        if (dash <= 0 || dash == text.Length - 1)
+        {
+            return false;
+        }
+
         var digits = text[(dash + 1)..];
         foreach (var digit in digits)
         {
-            if (!char.IsAsciiDigit(digit)) return false;
+            if (!char.IsAsciiDigit(digit))
+            {
+                return false;
+            }
         }
-        if (!int.TryParse(digits, out var partition)) return false;
+        if (!int.TryParse(digits, out var partition))
+        {
+            return false;
+        }
+
         var topic = text[..dash].ToString();
-        if (!TopicNames.IsValid(topic)) return false;
+        if (!TopicNames.IsValid(topic))
+        {
+            return false;
+        }
+
         topicPartition = new TopicPartition(topic, partition);
         return true;
     }

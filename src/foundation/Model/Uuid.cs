@@ -10,7 +10,10 @@ public static class Uuid
     /// <summary>The digit of base64 that is written as a dash.</summary>
     private const int DashDigit = 62;
 
-    /// <summary>A random id whose text does not start with a dash, which Kafka's tools would take for an option, and which is not reserved.</summary>
+    /// <summary>
+    /// A random id whose text does not start with a dash, which Kafka's tools would take for an option, and which is
+    /// not reserved.
+    /// </summary>
     public static Guid New(Random random)
     {
         Span<byte> bytes = stackalloc byte[Bytes];
@@ -27,7 +30,13 @@ public static class Uuid
     {
         Span<byte> bytes = stackalloc byte[Bytes];
         id = default;
-        if (!Base64Url.IsValid(text, out var length) || length != Bytes || !Base64Url.TryDecodeFromChars(text, bytes, out _)) return false;
+        if (!Base64Url.IsValid(text, out var length)
+            || length != Bytes
+            || !Base64Url.TryDecodeFromChars(text, bytes, out _))
+        {
+            return false;
+        }
+
         id = new Guid(bytes, bigEndian: true);
         return true;
     }

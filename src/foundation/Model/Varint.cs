@@ -1,6 +1,8 @@
 namespace Milena.Model;
 
-/// <summary>Base-128 integers: unsigned, and zigzag as records use them. Readers advance the position only when they succeed.</summary>
+/// <summary>
+/// Base-128 integers: unsigned, and zigzag as records use them. Readers advance the position only when they succeed.
+/// </summary>
 public static class Varint
 {
     /// <summary>The most bytes that a 32-bit number takes.</summary>
@@ -9,7 +11,9 @@ public static class Varint
     /// <summary>The most bytes that a 64-bit number takes.</summary>
     public const int MaxBytes64 = 10;
 
-    /// <summary>Reads an unsigned 32-bit number and moves the position behind it. Returns false if it is cut off or too long.</summary>
+    /// <summary>
+    /// Reads an unsigned 32-bit number and moves the position behind it. Returns false if it is cut off or too long.
+    /// </summary>
     public static bool TryReadUnsigned(ReadOnlySpan<byte> bytes, scoped ref int position, out uint value)
     {
         if ((uint)position < (uint)bytes.Length && bytes[position] < 0x80)
@@ -20,19 +24,33 @@ public static class Varint
         return TryReadMultiByteUnsigned32(bytes, ref position, out value);
     }
 
-    /// <summary>Reads an unsigned 64-bit number and moves the position behind it. Returns false if it is cut off or too long.</summary>
+    /// <summary>
+    /// Reads an unsigned 64-bit number and moves the position behind it. Returns false if it is cut off or too long.
+    /// </summary>
     public static bool TryReadUnsigned64(ReadOnlySpan<byte> bytes, scoped ref int position, out ulong value)
     {
         value = 0;
         var index = position;
         for (var shift = 0; shift < 70; shift += 7)
         {
-            if ((uint)index >= (uint)bytes.Length) return false;
+            if ((uint)index >= (uint)bytes.Length)
+            {
+                return false;
+            }
+
             var current = bytes[index++];
             // The tenth byte may hold only the 64th bit.
-            if (shift == 63 && current > 1) return false;
+            if (shift == 63 && current > 1)
+            {
+                return false;
+            }
+
             value |= (ulong)(current & 0x7F) << shift;
-            if (current >= 0x80) continue;
+            if (current >= 0x80)
+            {
+                continue;
+            }
+
             position = index;
             return true;
         }
@@ -73,11 +91,15 @@ public static class Varint
         return length;
     }
 
-    /// <summary>Writes the number in zigzag form, and returns the count of its bytes. The destination must have space for them.</summary>
-    public static int WriteInt32(Span<byte> destination, int value) => WriteUnsigned64(destination, EncodeZigZag(value));
+    /// <summary>
+    /// Writes the number in zigzag form, and returns the count of its bytes. The destination must have space for them.
+    /// </summary>
+    public static int WriteInt32(Span<byte> destination, int value) =>
+        WriteUnsigned64(destination, EncodeZigZag(value));
 
     /// <inheritdoc cref="WriteInt32"/>
-    public static int WriteInt64(Span<byte> destination, long value) => WriteUnsigned64(destination, EncodeZigZag(value));
+    public static int WriteInt64(Span<byte> destination, long value) =>
+        WriteUnsigned64(destination, EncodeZigZag(value));
 
     /// <summary>The count of bytes that <see cref="WriteInt32"/> writes.</summary>
     public static int SizeOfInt32(int value) => SizeOfUnsigned64(EncodeZigZag(value));
@@ -102,12 +124,24 @@ public static class Varint
         var index = position;
         for (var shift = 0; shift < 35; shift += 7)
         {
-            if ((uint)index >= (uint)bytes.Length) return false;
+            if ((uint)index >= (uint)bytes.Length)
+            {
+                return false;
+            }
+
             var current = bytes[index++];
             // The fifth byte may hold only the top four bits.
-            if (shift == 28 && current > 0x0F) return false;
+            if (shift == 28 && current > 0x0F)
+            {
+                return false;
+            }
+
             value |= (uint)(current & 0x7F) << shift;
-            if (current >= 0x80) continue;
+            if (current >= 0x80)
+            {
+                continue;
+            }
+
             position = index;
             return true;
         }

@@ -4,8 +4,8 @@ namespace Milena.ObjectStorage;
 
 /// <summary>The objects below a prefix in a bucket of S3, Azure Blob Storage or Google Cloud Storage.</summary>
 /// <remarks>
-/// Thread-safe. A rejection or a missing response is a <see cref="StoreException"/> that says what to do. Callers give names, which leave out the
-/// prefix; the stores get keys, which have it.
+/// Thread-safe. A rejection or a missing response is a <see cref="StoreException"/> that says what to do. Callers give
+/// names, which leave out the prefix; the stores get keys, which have it.
 /// </remarks>
 public abstract class Bucket : IDisposable
 {
@@ -19,13 +19,18 @@ public abstract class Bucket : IDisposable
     /// <summary>The bucket and its store, for messages: <c>the bucket 'lake' at http://minio:9000</c>.</summary>
     public abstract string Where { get; }
 
-    /// <summary>What query engines call the bucket with its prefix, without a slash at the end: <c>s3://lake</c>.</summary>
+    /// <summary>
+    /// What query engines call the bucket with its prefix, without a slash at the end: <c>s3://lake</c>.
+    /// </summary>
     public string Address => $"{Root}/{_settings.Prefix}".TrimEnd('/');
 
     /// <summary>The <see cref="Address"/> without the prefix.</summary>
     private protected abstract string Root { get; }
 
-    /// <summary>Whether the store says that the bucket does not exist. Other errors prove nothing: many credentials may write but not list.</summary>
+    /// <summary>
+    /// Whether the store says that the bucket does not exist. Other errors prove nothing: many credentials may write
+    /// but not list.
+    /// </summary>
     public async Task<bool> IsMissingAsync(CancellationToken cancellation)
     {
         try
@@ -51,22 +56,29 @@ public abstract class Bucket : IDisposable
     /// <summary>Begins an object whose length is not known yet.</summary>
     /// <param name="partBytes">At least <see cref="ObjectUpload.MinPartBytes"/>.</param>
     /// <param name="expectedBytes">A guess of the length, which sizes the first buffer.</param>
-    public ObjectUpload Upload(string name, int partBytes, long expectedBytes = 0) => new(this, GetKey(name), FitPart(partBytes), expectedBytes);
+    public ObjectUpload Upload(string name, int partBytes, long expectedBytes = 0) =>
+        new(this, GetKey(name), FitPart(partBytes), expectedBytes);
 
-    /// <summary>Removes the parts of an object that a crash left incomplete. Only S3 needs it: the other stores remove them after a week.</summary>
+    /// <summary>
+    /// Removes the parts of an object that a crash left incomplete. Only S3 needs it: the other stores remove them
+    /// after a week.
+    /// </summary>
     public virtual Task AbortUploadsAsync(string name, CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>Reads a part of an object.</summary>
     /// <returns>Bytes read; fewer than asked for only at the object's end.</returns>
     /// <exception cref="FileNotFoundException">There is no such object.</exception>
-    public async Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation)
+    public async Task<int> ReadAsync(
+        string name, long position, Memory<byte> destination, CancellationToken cancellation)
     {
         try
         {
-            using var response = await GetAsync(GetKey(name), (position, position + destination.Length - 1), cancellation).ConfigureAwait(false);
+            using var response = await GetAsync(
+                GetKey(name), (position, position + destination.Length - 1), cancellation).ConfigureAwait(false);
             return await ReadBodyAsync(
                 response,
-                stop => response.Body.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, stop).AsTask(),
+                stop => response.Body.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, stop)
+                    .AsTask(),
                 cancellation).ConfigureAwait(false);
         }
         catch (StoreException e) when (e.Status == HttpStatusCode.RequestedRangeNotSatisfiable)
@@ -76,7 +88,9 @@ public abstract class Bucket : IDisposable
         }
     }
 
-    /// <summary>Copies an object with one request, so that all bytes are of one version even if it is replaced meanwhile.</summary>
+    /// <summary>
+    /// Copies an object with one request, so that all bytes are of one version even if it is replaced meanwhile.
+    /// </summary>
     /// <returns>The <see cref="ObjectText.Tag"/> of that version.</returns>
     /// <exception cref="FileNotFoundException">There is no such object.</exception>
     public async Task<string> CopyToAsync(string name, Stream destination, CancellationToken cancellation)
@@ -112,10 +126,11 @@ public abstract class Bucket : IDisposable
     /// <param name="before">What was read; null where there was no object.</param>
     /// <returns>Whether it is written.</returns>
     /// <remarks>
-    /// Stores with conditional writes compare and write atomically. For other stores the object is only read again just before,
-    /// which leaves a short race.
+    /// Stores with conditional writes compare and write atomically. For other stores the object is only read again just
+    /// before, which leaves a short race.
     /// </remarks>
-    public async Task<bool> TryReplaceAsync(string name, byte[] bytes, ObjectText? before, CancellationToken cancellation)
+    public async Task<bool> TryReplaceAsync(
+        string name, byte[] bytes, ObjectText? before, CancellationToken cancellation)
     {
         var current = await FindAsync(name, cancellation).ConfigureAwait(false);
         if (current?.Tag != before?.Tag)
@@ -132,9 +147,11 @@ public abstract class Bucket : IDisposable
             await PutWholeAsync(GetKey(name), bytes, null, cancellation).ConfigureAwait(false);
         }
         catch (IOException e)
-            when (e is FileNotFoundException or StoreException { Status: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
+            when (e is FileNotFoundException
+                or StoreException { Status: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
         {
-            // The conflict may be with this very write: if its response was lost, the retry finds the object already changed.
+            // The conflict may be with this very write: if its response was lost, the retry finds the object already
+            // changed.
             current = await FindAsync(name, cancellation).ConfigureAwait(false);
             return current is not null && current.Bytes.AsSpan().SequenceEqual(bytes);
         }
@@ -142,7 +159,9 @@ public abstract class Bucket : IDisposable
         return true;
     }
 
-    /// <summary>Whether the store compares and writes atomically for <see cref="TryReplaceAsync"/>. Some ignore the condition.</summary>
+    /// <summary>
+    /// Whether the store compares and writes atomically for <see cref="TryReplaceAsync"/>. Some ignore the condition.
+    /// </summary>
     /// <param name="name">Of an object that is written and deleted to find that out.</param>
     public async Task<bool> HasConditionsAsync(string name, CancellationToken cancellation)
     {
@@ -152,7 +171,9 @@ public abstract class Bucket : IDisposable
         {
             await PutWholeAsync(GetKey(name), new byte[1], new Condition(null), cancellation).ConfigureAwait(false);
         }
-        catch (StoreException e) when (e.Status is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict or HttpStatusCode.NotImplemented)
+        catch (StoreException e)
+            when (e.Status is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict
+                or HttpStatusCode.NotImplemented)
         {
             hasRejected = e.Status != HttpStatusCode.NotImplemented;
         }
@@ -163,15 +184,18 @@ public abstract class Bucket : IDisposable
 
     /// <summary>The objects whose names begin with a prefix.</summary>
     /// <param name="answered">Called after each page of the list.</param>
-    public async Task<IReadOnlyList<ListedObject>> ListAsync(string prefix, Action answered, CancellationToken cancellation)
+    public async Task<IReadOnlyList<ListedObject>> ListAsync(
+        string prefix, Action answered, CancellationToken cancellation)
     {
         var objects = new List<ListedObject>();
         string? token = null;
         do
         {
-            var (page, nextToken) = await ListPageAsync(GetKey(prefix), token, _settings.PageSize, cancellation).ConfigureAwait(false);
+            var (page, nextToken) = await ListPageAsync(GetKey(prefix), token, _settings.PageSize, cancellation)
+                .ConfigureAwait(false);
             token = nextToken;
-            objects.AddRange(page.Select(listedObject => listedObject with { Name = listedObject.Name[_settings.Prefix.Length..] }));
+            objects.AddRange(
+                page.Select(listedObject => listedObject with { Name = listedObject.Name[_settings.Prefix.Length..] }));
             answered();
         }
         while (!string.IsNullOrEmpty(token));
@@ -199,7 +223,8 @@ public abstract class Bucket : IDisposable
     }
 
     /// <param name="condition">Null to replace whatever is there.</param>
-    internal abstract Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation);
+    internal abstract Task PutWholeAsync(
+        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation);
 
     internal abstract Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation);
 
@@ -210,7 +235,8 @@ public abstract class Bucket : IDisposable
 
     /// <summary>Completes when the headers have come.</summary>
     /// <param name="range">The first and the last byte; null for all.</param>
-    private protected abstract Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation);
+    private protected abstract Task<Download> GetAsync(
+        string key, (long First, long Last)? range, CancellationToken cancellation);
 
     /// <returns>Objects with their keys as names, and the token of the next page, if there is one.</returns>
     private protected abstract Task<(IEnumerable<ListedObject> Objects, string? Next)> ListPageAsync(
@@ -223,13 +249,24 @@ public abstract class Bucket : IDisposable
     /// <summary>What an error in the middle of a response means; null if it does not come from the store.</summary>
     private protected virtual IOException? Explain(Exception error)
     {
-        var isNetworkError = error is IOException or HttpRequestException or TimeoutException or OperationCanceledException;
+        var isNetworkError =
+            error is IOException or HttpRequestException or TimeoutException or OperationCanceledException;
         return isNetworkError ? StoreException.Unreachable(Where, error) : null;
     }
 
-    /// <summary>Has a timeout apart from that of the headers, so that a silent store is noticed soon and a large object still has time.</summary>
-    private Task<T> ReadBodyAsync<T>(Download response, Func<CancellationToken, Task<T>> read, CancellationToken cancellation) =>
-        Deadline.WithinAsync(read, _settings.RequestTimeout ?? _settings.AttemptTimeout, Math.Max(response.Length, 0), Where, Explain, cancellation);
+    /// <summary>
+    /// Has a timeout apart from that of the headers, so that a silent store is noticed soon and a large object still
+    /// has time.
+    /// </summary>
+    private Task<T> ReadBodyAsync<T>(
+        Download response, Func<CancellationToken, Task<T>> read, CancellationToken cancellation) =>
+        Deadline.WithinAsync(
+            read,
+            _settings.RequestTimeout ?? _settings.AttemptTimeout,
+            Math.Max(response.Length, 0),
+            Where,
+            Explain,
+            cancellation);
 
     /// <summary>A write happens only if the object has this tag, or with null only if there is no object.</summary>
     internal sealed record Condition(string? Tag);

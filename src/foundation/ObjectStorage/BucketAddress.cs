@@ -1,6 +1,9 @@
 namespace Milena.ObjectStorage;
 
-/// <summary>A place in a bucket as users write it: <c>s3://bucket/prefix</c>, <c>az://container/prefix</c> or <c>gs://bucket/prefix</c>.</summary>
+/// <summary>
+/// A place in a bucket as users write it: <c>s3://bucket/prefix</c>, <c>az://container/prefix</c> or
+/// <c>gs://bucket/prefix</c>.
+/// </summary>
 /// <param name="Prefix">Empty, or with a slash at its end.</param>
 public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
 {
@@ -12,13 +15,15 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
     public const string Examples = "s3://bucket/prefix, az://container/prefix or gs://bucket/prefix";
 
     /// <summary>Whether the text begins with the scheme of a store, even if the rest is wrong.</summary>
-    public static bool HasScheme(string text) => text.Split(':', 2) is [var scheme, _] && scheme.ToLowerInvariant() is S3 or Azure or Gcs;
+    public static bool HasScheme(string text) =>
+        text.Split(':', 2) is [var scheme, _] && scheme.ToLowerInvariant() is S3 or Azure or Gcs;
 
     /// <returns>Null if the text is no such address.</returns>
     public static BucketAddress? Parse(string text)
     {
         var parts = text.Split('/', 4);
-        if (parts is not [$"{S3}:" or $"{Azure}:" or $"{Gcs}:", "", { Length: > 0 } bucket, ..] || bucket.AsSpan().IndexOfAny("@:?#%") >= 0)
+        if (parts is not [$"{S3}:" or $"{Azure}:" or $"{Gcs}:", "", { Length: > 0 } bucket, ..]
+            || bucket.AsSpan().IndexOfAny("@:?#%") >= 0)
         {
             return null;
         }
@@ -34,7 +39,9 @@ public sealed record BucketAddress(string Scheme, string Bucket, string Prefix)
         return new BucketAddress(scheme, bucket, prefix.Length > 0 ? $"{prefix}/" : "");
     }
 
-    /// <summary>Whether the text may hold credentials, where other tools accept them. Messages must not show it then.</summary>
+    /// <summary>
+    /// Whether the text may hold credentials, where other tools accept them. Messages must not show it then.
+    /// </summary>
     public static bool MayHoldCredentials(string text) =>
         text.Contains('@', StringComparison.Ordinal) || text.Contains("sig=", StringComparison.Ordinal);
 

@@ -27,7 +27,9 @@ public abstract record BucketSettings
     /// <summary>How many objects are listed with one request. Most stores give no more than 1000.</summary>
     public int PageSize { get; init; } = 1000;
 
-    /// <summary>The timeout of a small request, including its retries. Large requests get more time. Null for no timeout.</summary>
+    /// <summary>
+    /// The timeout of a small request, including its retries. Large requests get more time. Null for no timeout.
+    /// </summary>
     public TimeSpan? RequestTimeout { get; init; }
 
     /// <summary>Another name for <see cref="RequestTimeout"/>, for programs written against 0.3.0.</summary>

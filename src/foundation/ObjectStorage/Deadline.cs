@@ -29,7 +29,8 @@ internal static class Deadline
         }
         catch (Exception e) when (deadline.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
-            throw new StoreException($"{where} has not responded within {timeout.TotalSeconds:0} seconds.", isTemporary: true, e);
+            throw new StoreException(
+                $"{where} has not responded within {timeout.TotalSeconds:0} seconds.", isTemporary: true, e);
         }
         catch (Exception e) when (!IsCanceledByCaller(e, cancellation) && explain(e) is { } reason)
         {

@@ -5,8 +5,9 @@ namespace Milena.ObjectStorage;
 
 /// <summary>Writes one object: in one request, or in parts of equal size if it is larger than one part.</summary>
 /// <remarks>
-/// Asynchronous writes keep one part in memory. Synchronous writes stay in memory until <see cref="SendPartsAsync"/>. The object becomes visible
-/// with <see cref="CompleteAsync"/>; an upload that is disposed before that leaves no object.
+/// Asynchronous writes keep one part in memory. Synchronous writes stay in memory until <see cref="SendPartsAsync"/>.
+/// The object becomes visible with <see cref="CompleteAsync"/>; an upload that is disposed before that leaves no
+/// object.
 /// </remarks>
 public sealed class ObjectUpload : Stream
 {
@@ -20,7 +21,9 @@ public sealed class ObjectUpload : Stream
     /// <summary>S3 accepts no more parts per object.</summary>
     public const int MaxParts = 10_000;
 
-    /// <summary>A larger buffer grows to the size of a part in one step, because the pool would keep each size in between.</summary>
+    /// <summary>
+    /// A larger buffer grows to the size of a part in one step, because the pool would keep each size in between.
+    /// </summary>
     private const int SmallBytes = 256 << 10;
 
     private static readonly TimeSpan AbortTimeout = TimeSpan.FromSeconds(10);
@@ -79,7 +82,8 @@ public sealed class ObjectUpload : Stream
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
-    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    public override async ValueTask WriteAsync(
+        ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         while (!buffer.IsEmpty)
         {
@@ -95,7 +99,8 @@ public sealed class ObjectUpload : Stream
         WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <summary>Sends the parts that are full. The last one waits for <see cref="CompleteAsync"/>.</summary>
-    public ValueTask SendPartsAsync(CancellationToken cancellation) => SendFullPartsAsync(minBytesToKeep: 1, cancellation);
+    public ValueTask SendPartsAsync(CancellationToken cancellation) =>
+        SendFullPartsAsync(minBytesToKeep: 1, cancellation);
 
     /// <summary>Completes when the object is durable. It replaces any object of the same name.</summary>
     public async Task CompleteAsync(CancellationToken cancellation)
@@ -152,7 +157,8 @@ public sealed class ObjectUpload : Stream
         var offset = 0;
         for (; _bufferedBytes - offset - minBytesToKeep >= _partBytes; offset += _partBytes)
         {
-            await SendPartAsync(new ArraySegment<byte>(_buffer, offset, _partBytes), cancellation).ConfigureAwait(false);
+            await SendPartAsync(new ArraySegment<byte>(_buffer, offset, _partBytes), cancellation)
+                .ConfigureAwait(false);
         }
 
         if (offset > 0)

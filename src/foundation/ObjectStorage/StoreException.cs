@@ -2,7 +2,9 @@ using System.Net;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>A store has refused a request, or has not responded to it. The message names the bucket and what to do.</summary>
+/// <summary>
+/// A store has refused a request, or has not responded to it. The message names the bucket and what to do.
+/// </summary>
 public sealed class StoreException(string message, bool isTemporary, Exception? inner) : IOException(message, inner)
 {
     /// <summary>Whether the same request may succeed later.</summary>

@@ -18,7 +18,8 @@ internal static class CatalogEmitter
         code.Line();
         code.Line("namespace Milena.Protocol;");
         code.Line();
-        code.Line("/// <summary>The APIs that there are codecs for. Which of them a node serves is its handlers' affair.</summary>");
+        code.Line(
+            "/// <summary>The APIs that there are codecs for. Which of them a node serves is its handlers' affair.</summary>");
         code.Open("public enum ApiKey : short");
         foreach (var request in requests)
         {
@@ -42,7 +43,13 @@ internal static class CatalogEmitter
         code.Line(
             "/// <summary>Reads a request's body. Bytes behind it are passed over, as brokers do: librdkafka leaves some, "
                 + "in Metadata 13 for one.</summary>");
-        EmitSwitch(code, "TryReadRequest", "IRequestMessage", requests, "ref reader", "var reader = new ProtocolReader(body);");
+        EmitSwitch(
+            code,
+            "TryReadRequest",
+            "IRequestMessage",
+            requests,
+            "ref reader",
+            "var reader = new ProtocolReader(body);");
         code.Line();
         EmitSwitch(code, "TryReadResponse", "IResponseMessage", responses, "body");
         code.Line();
@@ -64,15 +71,23 @@ internal static class CatalogEmitter
         code.Close(";");
     }
 
-    private static string GetApiName((string Kind, int Key, string Name) request) => request.Name.Substring(0, request.Name.Length - "Request".Length);
+    private static string GetApiName((string Kind, int Key, string Name) request) =>
+        request.Name.Substring(0, request.Name.Length - "Request".Length);
 
     /// <param name="from">
-    /// What the messages are read from: the whole body, or a reader that <paramref name="prepare"/> creates, which may leave trailing bytes.
+    /// What the messages are read from: the whole body, or a reader that <paramref name="prepare"/> creates, which may
+    /// leave trailing bytes.
     /// </param>
     private static void EmitSwitch(
-        CodeWriter code, string method, string type, List<(string Kind, int Key, string Name)> messages, string from, string prepare = "")
+        CodeWriter code,
+        string method,
+        string type,
+        List<(string Kind, int Key, string Name)> messages,
+        string from,
+        string prepare = "")
     {
-        code.Open($"public static bool {method}(short apiKey, short version, ReadOnlyMemory<byte> body, [NotNullWhen(true)] out {type}? message)");
+        code.Open(
+            $"public static bool {method}(short apiKey, short version, ReadOnlyMemory<byte> body, [NotNullWhen(true)] out {type}? message)");
         code.Line("message = null;");
         if (prepare.Length > 0)
         {

@@ -4,7 +4,9 @@ using System.Linq;
 
 namespace Milena.Protocol.Generator;
 
-/// <summary>Writes the Read method of a message or struct. It never throws: the reader remembers the first thing that was wrong.</summary>
+/// <summary>
+/// Writes the Read method of a message or struct. It never throws: the reader remembers the first thing that was wrong.
+/// </summary>
 internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec message)
 {
     public void Emit(string className, List<FieldSpec> fields, Versions versions)
@@ -28,7 +30,9 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         code.Close();
     }
 
-    /// <summary>Emits code for the versions in which a field is untagged. In its tagged versions it is read with the tags.</summary>
+    /// <summary>
+    /// Emits code for the versions in which a field is untagged. In its tagged versions it is read with the tags.
+    /// </summary>
     private void EmitIfUntagged(FieldSpec field, Versions versions, Action body)
     {
         var condition = TypeNames.FormatCondition(field.GetUntaggedVersions(), versions);
@@ -90,7 +94,8 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         if (field.IsArray)
         {
             code.Open();
-            code.Line($"var length = reader.ReadArrayLength({compact}, {nullable}, {FormatMinElementBytes(field, compact)});");
+            code.Line(
+                $"var length = reader.ReadArrayLength({compact}, {nullable}, {FormatMinElementBytes(field, compact)});");
             if (TypeNames.IsNullable(field) && field.Default != "null")
             {
                 code.Open("if (length < 0)");
@@ -146,7 +151,10 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         _ => $"{names.GetClassName(field.Type)}.Read(ref reader, version)",
     };
 
-    /// <summary>The fewest bytes that a struct can take in a version, so that an array of it cannot announce more than its bytes can hold.</summary>
+    /// <summary>
+    /// The fewest bytes that a struct can take in a version, so that an array of it cannot announce more than its bytes
+    /// can hold.
+    /// </summary>
     public void EmitMinBytes(List<FieldSpec> fields, Versions versions)
     {
         code.Open("internal static int MinBytes(short version)");
@@ -155,7 +163,8 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         foreach (var field in fields)
         {
             var compact = field.NeverCompact ? "false" : "flexible";
-            EmitIfUntagged(field, versions, () => code.Line($"bytes += {FormatMinFieldBytes(field, versions, compact)};"));
+            EmitIfUntagged(
+                field, versions, () => code.Line($"bytes += {FormatMinFieldBytes(field, versions, compact)};"));
         }
 
         code.Line("return bytes;");

@@ -18,7 +18,8 @@ public readonly struct Versions(short lowest, short highest)
 
     public bool Contains(Versions other) => other.IsNone || (Lowest <= other.Lowest && Highest >= other.Highest);
 
-    public bool Overlaps(Versions other) => !IsNone && !other.IsNone && Lowest <= other.Highest && other.Lowest <= Highest;
+    public bool Overlaps(Versions other) =>
+        !IsNone && !other.IsNone && Lowest <= other.Highest && other.Lowest <= Highest;
 
     public static bool TryParse(string text, out Versions versions)
     {
@@ -124,11 +125,14 @@ public sealed class MessageSpec(string name, string kind, int apiKey, Versions v
 
     public List<FieldSpec> Fields { get; } = [];
 
-    /// <summary>Structs that several fields share. Each is a pseudo-field that has the struct's name and holds its fields.</summary>
+    /// <summary>
+    /// Structs that several fields share. Each is a pseudo-field that has the struct's name and holds its fields.
+    /// </summary>
     public List<FieldSpec> CommonStructs { get; } = [];
 
     /// <summary>Every struct of the message by name: those defined below a field, and the common ones.</summary>
-    public IEnumerable<FieldSpec> Structs => Fields.SelectMany(FindInlineStructs).Concat(CommonStructs.SelectMany(FindInlineStructs)).Concat(CommonStructs);
+    public IEnumerable<FieldSpec> Structs =>
+        Fields.SelectMany(FindInlineStructs).Concat(CommonStructs.SelectMany(FindInlineStructs)).Concat(CommonStructs);
 
     private static IEnumerable<FieldSpec> FindInlineStructs(FieldSpec field)
     {
@@ -151,6 +155,7 @@ public static class SpecTypes
 {
     public static readonly HashSet<string> Primitive =
     [
-        "bool", "int8", "int16", "uint16", "int32", "uint32", "int64", "float64", "uuid", "string", "bytes", "records", "error",
+        "bool", "int8", "int16", "uint16", "int32", "uint32", "int64", "float64", "uuid", "string", "bytes", "records",
+        "error",
     ];
 }

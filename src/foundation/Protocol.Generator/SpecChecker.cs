@@ -6,7 +6,10 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Protocol.Generator;
 
-/// <summary>Finds errors of meaning in a well-formed spec. Without it, they would show only as C# compiler errors, or not at all.</summary>
+/// <summary>
+/// Finds errors of meaning in a well-formed spec. Without it, they would show only as C# compiler errors, or not at
+/// all.
+/// </summary>
 internal sealed class SpecChecker
 {
     private static readonly Regex NamePattern = new("^[A-Z][A-Za-z0-9]*$");
@@ -31,7 +34,10 @@ internal sealed class SpecChecker
 
     private void Check()
     {
-        ReportErrorIf(!NamePattern.IsMatch(_message.Name), _message.Line, $"{_message.Name} is no name: letters and digits, a capital first");
+        ReportErrorIf(
+            !NamePattern.IsMatch(_message.Name),
+            _message.Line,
+            $"{_message.Name} is no name: letters and digits, a capital first");
         ReportErrorIf(
             _message.Versions.IsNone || _message.Versions.Highest == Versions.Open,
             _message.Line,
@@ -60,12 +66,17 @@ internal sealed class SpecChecker
             var name = SpecParser.GetTypeName(definition);
             if (_structs.TryGetValue(name, out var first))
             {
-                ReportError(Math.Max(definition.Line, first.Line), $"the struct {name} is already defined in line {Math.Min(definition.Line, first.Line)}");
+                ReportError(
+                    Math.Max(definition.Line, first.Line),
+                    $"the struct {name} is already defined in line {Math.Min(definition.Line, first.Line)}");
                 continue;
             }
 
             _structs.Add(name, definition);
-            ReportErrorIf(!NamePattern.IsMatch(name), definition.Line, $"{name} is no name of a struct: letters and digits, a capital first");
+            ReportErrorIf(
+                !NamePattern.IsMatch(name),
+                definition.Line,
+                $"{name} is no name of a struct: letters and digits, a capital first");
             ReportErrorIf(name == _message.Name, definition.Line, $"the struct {name} bears the name of its message");
             ReportErrorIf(definition.Fields.Count == 0, definition.Line, $"the struct {name} has no fields");
         }
@@ -75,13 +86,18 @@ internal sealed class SpecChecker
     {
         foreach (var field in fields)
         {
-            ReportErrorIf(!NamePattern.IsMatch(field.Name), field.Line, $"{field.Name} is no name of a field: letters and digits, a capital first");
+            ReportErrorIf(
+                !NamePattern.IsMatch(field.Name),
+                field.Line,
+                $"{field.Name} is no name of a field: letters and digits, a capital first");
             ReportErrorIf(
                 field.Name == _message.Name || reservedNames.Contains(field.Name),
                 field.Line,
                 $"{field.Name} is already something else in the class {owner}");
             ReportErrorIf(
-                fields.First(spec => spec.Name == field.Name) != field, field.Line, $"{owner} has a field {field.Name} already");
+                fields.First(spec => spec.Name == field.Name) != field,
+                field.Line,
+                $"{owner} has a field {field.Name} already");
             ReportErrorIf(field.Versions.IsNone, field.Line, $"{field.Name} is in no version");
             ReportErrorIf(
                 !field.IsPrimitive && !_structs.ContainsKey(field.Type),
@@ -100,7 +116,8 @@ internal sealed class SpecChecker
     private void CheckNull(FieldSpec field)
     {
         var canBeNull = field.IsArray || !field.IsPrimitive || field.Type is "string" or "bytes" or "records";
-        ReportErrorIf(!field.Nullable.IsNone && !canBeNull, field.Line, $"{field.Name} of type {field.Type} cannot be null");
+        ReportErrorIf(
+            !field.Nullable.IsNone && !canBeNull, field.Line, $"{field.Name} of type {field.Type} cannot be null");
         ReportErrorIf(
             !field.Nullable.IsNone && !field.Versions.Overlaps(field.Nullable),
             field.Line,
@@ -112,12 +129,16 @@ internal sealed class SpecChecker
         var text = field.Default;
         if (text == "null")
         {
-            ReportErrorIf(field.Nullable.IsNone, field.Line, $"{field.Name} is null by default, but may be null in no version");
+            ReportErrorIf(
+                field.Nullable.IsNone, field.Line, $"{field.Name} is null by default, but may be null in no version");
         }
         else if (text is not null)
         {
             var type = field.IsArray ? $"[]{field.Type}" : field.Type;
-            ReportErrorIf(!IsValidDefault(field, text), field.Line, $"'{text}' is no default of {field.Name}, which is of type {type}");
+            ReportErrorIf(
+                !IsValidDefault(field, text),
+                field.Line,
+                $"'{text}' is no default of {field.Name}, which is of type {type}");
         }
     }
 
@@ -165,10 +186,14 @@ internal sealed class SpecChecker
         ReportErrorIf(first != field, field.Line, $"tag {field.Tag} of {field.Name} is already that of {first.Name}");
     }
 
-    /// <summary>Rejects recursive structs, which could nest without end, and array elements of zero bytes, whose number would be unbounded.</summary>
+    /// <summary>
+    /// Rejects recursive structs, which could nest without end, and array elements of zero bytes, whose number would be
+    /// unbounded.
+    /// </summary>
     private void CheckContents()
     {
-        var recursiveStruct = _structs.Values.FirstOrDefault(definition => ContainsStruct(definition, SpecParser.GetTypeName(definition), []));
+        var recursiveStruct = _structs.Values.FirstOrDefault(
+            definition => ContainsStruct(definition, SpecParser.GetTypeName(definition), []));
         if (recursiveStruct is not null)
         {
             ReportError(recursiveStruct.Line, $"the struct {SpecParser.GetTypeName(recursiveStruct)} holds itself");
@@ -183,7 +208,9 @@ internal sealed class SpecChecker
                 var versions = new Versions((short)version, (short)version);
                 if (field.Versions.Overlaps(versions) && !HasNonEmptyEncoding(_structs[field.Type], versions))
                 {
-                    ReportError(field.Line, $"an element of {field.Name} takes no bytes in version {version}, which would not bound their number");
+                    ReportError(
+                        field.Line,
+                        $"an element of {field.Name} takes no bytes in version {version}, which would not bound their number");
                     break;
                 }
             }

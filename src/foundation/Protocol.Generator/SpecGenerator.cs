@@ -8,8 +8,13 @@ using Microsoft.CodeAnalysis.Text;
 
 namespace Milena.Protocol.Generator;
 
-/// <summary>Turns every .spec file of a project into codecs, and all of them together into the catalog of APIs.</summary>
-/// <remarks>A file is parsed and emitted again only when its own text changes, the catalog only when an API is added, removed or renamed.</remarks>
+/// <summary>
+/// Turns every .spec file of a project into codecs, and all of them together into the catalog of APIs.
+/// </summary>
+/// <remarks>
+/// A file is parsed and emitted again only when its own text changes, the catalog only when an API is added, removed or
+/// renamed.
+/// </remarks>
 [Generator(LanguageNames.CSharp)]
 public sealed class SpecGenerator : IIncrementalGenerator
 {
@@ -20,7 +25,12 @@ public sealed class SpecGenerator : IIncrementalGenerator
     public const string CatalogStep = "Catalog";
 
     private static readonly DiagnosticDescriptor WrongSpec = new(
-        "MILENA001", "Wrong message spec", "{0}", "Milena.Protocol", DiagnosticSeverity.Error, isEnabledByDefault: true);
+        "MILENA001",
+        "Wrong message spec",
+        "{0}",
+        "Milena.Protocol",
+        DiagnosticSeverity.Error,
+        isEnabledByDefault: true);
 
     public void Initialize(IncrementalGeneratorInitializationContext context)
     {
@@ -33,7 +43,8 @@ public sealed class SpecGenerator : IIncrementalGenerator
             .Select((names, _) => new Clashes(names))
             .WithTrackingName(ClashesStep);
         var apis = files.SelectMany((file, _) => file.Apis).Collect().WithTrackingName(CatalogStep);
-        context.RegisterSourceOutput(files.Combine(clashes), (output, pair) => EmitMessages(output, pair.Left, pair.Right));
+        context.RegisterSourceOutput(
+            files.Combine(clashes), (output, pair) => EmitMessages(output, pair.Left, pair.Right));
         context.RegisterSourceOutput(apis, EmitCatalog);
     }
 
@@ -56,11 +67,13 @@ public sealed class SpecGenerator : IIncrementalGenerator
         }
     }
 
-    private static void EmitCatalog(SourceProductionContext context, ImmutableArray<(string Kind, int Key, string Name)> apis)
+    private static void EmitCatalog(
+        SourceProductionContext context, ImmutableArray<(string Kind, int Key, string Name)> apis)
     {
         if (apis.Length > 0)
         {
-            context.AddSource("ApiCatalog.g.cs", SourceText.From(CatalogEmitter.Emit([.. apis.Distinct()]), Encoding.UTF8));
+            context.AddSource(
+                "ApiCatalog.g.cs", SourceText.From(CatalogEmitter.Emit([.. apis.Distinct()]), Encoding.UTF8));
         }
     }
 
@@ -69,7 +82,8 @@ public sealed class SpecGenerator : IIncrementalGenerator
     {
         private readonly string? _text;
 
-        private SpecFile(string path, string? text, IReadOnlyList<MessageSpec> messages, IReadOnlyList<SpecError> errors)
+        private SpecFile(
+            string path, string? text, IReadOnlyList<MessageSpec> messages, IReadOnlyList<SpecError> errors)
         {
             Path = path;
             _text = text;
@@ -108,8 +122,12 @@ public sealed class SpecGenerator : IIncrementalGenerator
         public override int GetHashCode() => Path.GetHashCode() ^ (_text?.GetHashCode() ?? 0);
     }
 
-    /// <summary>The errors for messages in different files that share a name or an API key. Usually there are none.</summary>
-    /// <remarks>Compared by value, so that the incremental generator can skip this step while the clashes stay the same.</remarks>
+    /// <summary>
+    /// The errors for messages in different files that share a name or an API key. Usually there are none.
+    /// </summary>
+    /// <remarks>
+    /// Compared by value, so that the incremental generator can skip this step while the clashes stay the same.
+    /// </remarks>
     private sealed class Clashes : IEquatable<Clashes>
     {
         private readonly List<(string Path, int Line, string Message)> _clashes = [];

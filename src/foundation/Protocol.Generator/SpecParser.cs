@@ -37,7 +37,8 @@ public sealed class SpecParser
         parser.EndApi();
         if (parser._errors.Count == 0)
         {
-            // Check the meaning only if every line was parsed: a refused line may define something that another line needs.
+            // Check the meaning only if every line was parsed: a refused line may define something that another line
+            // needs.
             parser._errors.AddRange(SpecChecker.Check(parser._messages));
         }
 
@@ -49,7 +50,8 @@ public sealed class SpecParser
         return (parser._messages, parser._errors);
     }
 
-    internal static string GetTypeName(FieldSpec definition) => definition.Type == "struct" ? definition.Name : definition.Type;
+    internal static string GetTypeName(FieldSpec definition) =>
+        definition.Type == "struct" ? definition.Name : definition.Type;
 
     private void ParseLine(string line, int number)
     {
@@ -112,8 +114,9 @@ public sealed class SpecParser
             default:
                 _isSectionInvalid = true;
                 _isApiInvalid = words[0] == "api";
-                ReportError(line, "expected 'api KEY NAME VERSIONS flexible VERSIONS', below it 'request' and 'response', "
-                    + "'record KEY NAME VERSIONS flexible VERSIONS' or 'data NAME VERSIONS flexible VERSIONS'");
+                ReportError(
+                    line, "expected 'api KEY NAME VERSIONS flexible VERSIONS', below it 'request' and 'response', "
+                        + "'record KEY NAME VERSIONS flexible VERSIONS' or 'data NAME VERSIONS flexible VERSIONS'");
                 break;
         }
     }
@@ -144,7 +147,9 @@ public sealed class SpecParser
         _messages.Add(message);
     }
 
-    /// <summary>Ends an API, and checks that it has one request and one response, because its catalog entry needs both.</summary>
+    /// <summary>
+    /// Ends an API, and checks that it has one request and one response, because its catalog entry needs both.
+    /// </summary>
     private void EndApi()
     {
         if (_api is { HasOneRequestAndResponse: false } api && _errors.Count == 0)
@@ -206,7 +211,9 @@ public sealed class SpecParser
     {
         if (words.Length < 3)
         {
-            ReportError(line, "a field is NAME TYPE VERSIONS, then any of: null VERSIONS, tag N VERSIONS, = DEFAULT, ignorable, never-compact");
+            ReportError(
+                line,
+                "a field is NAME TYPE VERSIONS, then any of: null VERSIONS, tag N VERSIONS, = DEFAULT, ignorable, never-compact");
             return null;
         }
 
@@ -279,7 +286,8 @@ public sealed class SpecParser
         }
     }
 
-    private static string DescribeInvalidRange(string text) => $"'{text}' is no range of versions, such as 3+, 0-12 or 4";
+    private static string DescribeInvalidRange(string text) =>
+        $"'{text}' is no range of versions, such as 3+, 0-12 or 4";
 
     private static bool TryParseKey(string text, out int key) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out key) && key <= short.MaxValue;

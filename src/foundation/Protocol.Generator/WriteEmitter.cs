@@ -4,8 +4,8 @@ using System.Linq;
 namespace Milena.Protocol.Generator;
 
 /// <summary>
-/// Writes the Write method of a message or struct. A set field that a version cannot carry is dropped if it is ignorable;
-/// otherwise the method throws.
+/// Writes the Write method of a message or struct. A set field that a version cannot carry is dropped if it is
+/// ignorable; otherwise the method throws.
 /// </summary>
 internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
 {
@@ -28,7 +28,9 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         code.Close();
     }
 
-    /// <summary>Emits IsDefault: whether a struct holds only defaults. Such a struct is not written as a tagged field.</summary>
+    /// <summary>
+    /// Emits IsDefault: whether a struct holds only defaults. Such a struct is not written as a tagged field.
+    /// </summary>
     public void EmitIsDefault(List<FieldSpec> fields)
     {
         var isAnySet = string.Join(" || ", fields.Select(FormatIsSet));
@@ -157,21 +159,22 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         }
     }
 
-    private static string FormatWriteCall(FieldSpec field, string value, string compact, string nullable) => field.Type switch
-    {
-        "bool" => $"writer.WriteBool({value});",
-        "int8" => $"writer.WriteInt8({value});",
-        "int16" => $"writer.WriteInt16({value});",
-        "uint16" => $"writer.WriteUInt16({value});",
-        "int32" => $"writer.WriteInt32({value});",
-        "uint32" => $"writer.WriteUInt32({value});",
-        "int64" => $"writer.WriteInt64({value});",
-        "float64" => $"writer.WriteFloat64({value});",
-        "uuid" => $"writer.WriteUuid({value});",
-        "error" => $"writer.WriteInt16((short){value});",
-        "records" => $"writer.WriteRecords({compact}, {nullable}, {value});",
-        "string" => $"writer.WriteString({compact}, {nullable}, {value});",
-        "bytes" => $"writer.WriteBytes({compact}, {nullable}, {value});",
-        _ => $"{value}.Write(ref writer, version);",
-    };
+    private static string FormatWriteCall(FieldSpec field, string value, string compact, string nullable) =>
+        field.Type switch
+        {
+            "bool" => $"writer.WriteBool({value});",
+            "int8" => $"writer.WriteInt8({value});",
+            "int16" => $"writer.WriteInt16({value});",
+            "uint16" => $"writer.WriteUInt16({value});",
+            "int32" => $"writer.WriteInt32({value});",
+            "uint32" => $"writer.WriteUInt32({value});",
+            "int64" => $"writer.WriteInt64({value});",
+            "float64" => $"writer.WriteFloat64({value});",
+            "uuid" => $"writer.WriteUuid({value});",
+            "error" => $"writer.WriteInt16((short){value});",
+            "records" => $"writer.WriteRecords({compact}, {nullable}, {value});",
+            "string" => $"writer.WriteString({compact}, {nullable}, {value});",
+            "bytes" => $"writer.WriteBytes({compact}, {nullable}, {value});",
+            _ => $"{value}.Write(ref writer, version);",
+        };
 }

@@ -6,12 +6,15 @@ public sealed record ApiInfo(short Key, string Name, short MinVersion, short Max
 /// <summary>The APIs by key. The table and the switches over it are generated from the specs.</summary>
 public static partial class ApiCatalog
 {
-    /// <summary>The APIs from this key on are Milena's own, far from those of Kafka. Only its own client is notified of them.</summary>
+    /// <summary>
+    /// The APIs from this key on are Milena's own, far from those of Kafka. Only its own client is notified of them.
+    /// </summary>
     public const short FirstOwnKey = 1000;
 
     private static readonly ApiInfo?[] ByKey;
 
-    // A static constructor, because the generated table must exist first, and the order of initialisers across files is undefined.
+    // A static constructor, because the generated table must exist first, and the order of initialisers across files is
+    // undefined.
     static ApiCatalog() => ByKey = IndexByKey();
 
     public static IReadOnlyList<ApiInfo> All => Table;
@@ -26,7 +29,8 @@ public static partial class ApiCatalog
         IsFlexible(apiKey, version) ? (short)2 : (short)1;
 
     /// <summary>
-    /// 0, or 1 with tagged fields in flexible versions; always 0 for ApiVersions, which a client sends before it knows what the broker speaks.
+    /// 0, or 1 with tagged fields in flexible versions; always 0 for ApiVersions, which a client sends before it knows
+    /// what the broker speaks.
     /// </summary>
     public static short ResponseHeaderVersion(short apiKey, short version) =>
         apiKey != (short)ApiKey.ApiVersions && IsFlexible(apiKey, version) ? (short)1 : (short)0;

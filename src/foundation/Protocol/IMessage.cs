@@ -6,7 +6,9 @@ namespace Milena.Protocol;
 /// <summary>A message or stored record whose codec is generated from a spec.</summary>
 public interface IMessage
 {
-    /// <exception cref="InvalidOperationException">A field is set that the version cannot carry: a bug of the caller.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// A field is set that the version cannot carry: a bug of the caller.
+    /// </exception>
     void Write(ref ProtocolWriter writer, short version);
 }
 
@@ -40,11 +42,15 @@ public interface IResponseMessage : IMessage;
 /// <summary>A response that can tell a client to pause because of a quota.</summary>
 public interface IThrottledResponse : IResponseMessage
 {
-    /// <summary>How long the client is to wait before its next request. Versions without the field leave it out.</summary>
+    /// <summary>
+    /// How long the client is to wait before its next request. Versions without the field leave it out.
+    /// </summary>
     int ThrottleTimeMs { get; set; }
 }
 
-/// <summary>Bytes that a message carries without copying them: a range of a segment file, on its way to a socket.</summary>
+/// <summary>
+/// Bytes that a message carries without copying them: a range of a segment file, on its way to a socket.
+/// </summary>
 public interface IRecordsSource : IDisposable
 {
     int Length { get; }
@@ -52,11 +58,17 @@ public interface IRecordsSource : IDisposable
     /// <summary>Whether <see cref="Read"/> only copies from memory, and never waits for a disk.</summary>
     bool IsInMemory => false;
 
-    /// <summary>Reads from <paramref name="position"/> on; fewer bytes than asked only when the file was cut short.</summary>
+    /// <summary>
+    /// Reads from <paramref name="position"/> on; fewer bytes than asked only when the file was cut short.
+    /// </summary>
     int Read(int position, Span<byte> destination);
 
-    /// <summary>Gets the file that holds the bytes, so that the operating system can send them without a copy (sendfile).</summary>
-    /// <param name="file">Open until <see cref="ReleaseFile"/> or the source's disposal, which must not happen before the last use.</param>
+    /// <summary>
+    /// Gets the file that holds the bytes, so that the operating system can send them without a copy (sendfile).
+    /// </summary>
+    /// <param name="file">
+    /// Open until <see cref="ReleaseFile"/> or the source's disposal, which must not happen before the last use.
+    /// </param>
     /// <param name="start">Where the source's first byte is in the file.</param>
     bool TryGetFile([NotNullWhen(true)] out SafeFileHandle? file, out long start)
     {
@@ -65,7 +77,10 @@ public interface IRecordsSource : IDisposable
         return false;
     }
 
-    /// <summary>Lets the file of <see cref="TryGetFile"/> be closed, so that a response holds no descriptor while it waits for its client.</summary>
+    /// <summary>
+    /// Lets the file of <see cref="TryGetFile"/> be closed, so that a response holds no descriptor while it waits for
+    /// its client.
+    /// </summary>
     void ReleaseFile()
     {
     }

@@ -4,7 +4,9 @@ using System.Text;
 namespace Milena.Protocol;
 
 /// <summary>Reads Kafka's primitive types from untrusted bytes. Never throws and never reads past the end.</summary>
-/// <remarks>The first error sets <see cref="Failed"/>, after which every read returns a default. Callers check once, at the end.</remarks>
+/// <remarks>
+/// The first error sets <see cref="Failed"/>, after which every read returns a default. Callers check once, at the end.
+/// </remarks>
 public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
 {
     /// <summary>Kafka 4.4's caps on what one array and one set of tagged fields may announce.</summary>
@@ -30,17 +32,22 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
 
     public sbyte ReadInt8() => ReadSpan(1) is { Length: 1 } bytes ? (sbyte)bytes[0] : (sbyte)0;
 
-    public short ReadInt16() => ReadSpan(sizeof(short)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt16BigEndian(bytes) : (short)0;
+    public short ReadInt16() =>
+        ReadSpan(sizeof(short)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt16BigEndian(bytes) : (short)0;
 
-    public ushort ReadUInt16() => ReadSpan(sizeof(ushort)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadUInt16BigEndian(bytes) : (ushort)0;
+    public ushort ReadUInt16() =>
+        ReadSpan(sizeof(ushort)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadUInt16BigEndian(bytes) : (ushort)0;
 
-    public int ReadInt32() => ReadSpan(sizeof(int)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt32BigEndian(bytes) : 0;
+    public int ReadInt32() =>
+        ReadSpan(sizeof(int)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt32BigEndian(bytes) : 0;
 
     public uint ReadUInt32() => (uint)ReadInt32();
 
-    public long ReadInt64() => ReadSpan(sizeof(long)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt64BigEndian(bytes) : 0;
+    public long ReadInt64() =>
+        ReadSpan(sizeof(long)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt64BigEndian(bytes) : 0;
 
-    public double ReadFloat64() => ReadSpan(sizeof(double)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadDoubleBigEndian(bytes) : 0;
+    public double ReadFloat64() =>
+        ReadSpan(sizeof(double)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadDoubleBigEndian(bytes) : 0;
 
     public Guid ReadUuid() => ReadSpan(16) is { Length: > 0 } bytes ? new Guid(bytes, bigEndian: true) : Guid.Empty;
 
@@ -94,12 +101,14 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
     }
 
     /// <summary>
-    /// Replaces invalid UTF-8 with U+FFFD, as Java does. Fails if that makes the string too long, because all that was read must be writable again.
+    /// Replaces invalid UTF-8 with U+FFFD, as Java does. Fails if that makes the string too long, because all that was
+    /// read must be writable again.
     /// </summary>
     private string? DecodeString(ReadOnlySpan<byte> bytes)
     {
         var text = Encoding.UTF8.GetString(bytes);
-        if (bytes.Length > ProtocolWriter.MaxStringBytes / ReplacementCharBytes && Encoding.UTF8.GetByteCount(text) > ProtocolWriter.MaxStringBytes)
+        if (bytes.Length > ProtocolWriter.MaxStringBytes / ReplacementCharBytes
+            && Encoding.UTF8.GetByteCount(text) > ProtocolWriter.MaxStringBytes)
         {
             Fail();
             return null;
@@ -108,7 +117,8 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         return text;
     }
 
-    public ReadOnlyMemory<byte> ReadBytes(bool compact) => ReadNullableBytes(compact, nullable: false) ?? ReadOnlyMemory<byte>.Empty;
+    public ReadOnlyMemory<byte> ReadBytes(bool compact) =>
+        ReadNullableBytes(compact, nullable: false) ?? ReadOnlyMemory<byte>.Empty;
 
     public ReadOnlyMemory<byte>? ReadNullableBytes(bool compact, bool nullable)
     {
@@ -124,10 +134,12 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         return Failed ? null : memory.Slice(start, length);
     }
 
-    public Records ReadRecords(bool compact, bool nullable) => ReadNullableBytes(compact, nullable) is { } bytes ? new Records(bytes) : default;
+    public Records ReadRecords(bool compact, bool nullable) =>
+        ReadNullableBytes(compact, nullable) is { } bytes ? new Records(bytes) : default;
 
     /// <param name="minElementBytes">
-    /// The least size of one element. A length that cannot fit in the remaining bytes is refused before anything is allocated.
+    /// The least size of one element. A length that cannot fit in the remaining bytes is refused before anything is
+    /// allocated.
     /// </param>
     /// <returns>-1 for null.</returns>
     public int ReadArrayLength(bool compact, bool nullable, int minElementBytes)

@@ -20,7 +20,8 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
 
     public void WriteInt16(short value) => BinaryPrimitives.WriteInt16BigEndian(buffer.Reserve(sizeof(short)), value);
 
-    public void WriteUInt16(ushort value) => BinaryPrimitives.WriteUInt16BigEndian(buffer.Reserve(sizeof(ushort)), value);
+    public void WriteUInt16(ushort value) =>
+        BinaryPrimitives.WriteUInt16BigEndian(buffer.Reserve(sizeof(ushort)), value);
 
     public void WriteInt32(int value) => BinaryPrimitives.WriteInt32BigEndian(buffer.Reserve(sizeof(int)), value);
 
@@ -28,7 +29,8 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
 
     public void WriteInt64(long value) => BinaryPrimitives.WriteInt64BigEndian(buffer.Reserve(sizeof(long)), value);
 
-    public void WriteFloat64(double value) => BinaryPrimitives.WriteDoubleBigEndian(buffer.Reserve(sizeof(double)), value);
+    public void WriteFloat64(double value) =>
+        BinaryPrimitives.WriteDoubleBigEndian(buffer.Reserve(sizeof(double)), value);
 
     public void WriteUuid(Guid value) => value.TryWriteBytes(buffer.Reserve(16), bigEndian: true, out _);
 

@@ -1,7 +1,10 @@
 namespace Milena.Security;
 
 /// <summary>Decides what principals may do.</summary>
-/// <remarks>Called for each topic of each produce and fetch request, by many threads at once. It must be fast and must not allocate.</remarks>
+/// <remarks>
+/// Called for each topic of each produce and fetch request, by many threads at once. It must be fast and must not
+/// allocate.
+/// </remarks>
 public interface IAuthorizer
 {
     /// <param name="host">The client's address without its port.</param>

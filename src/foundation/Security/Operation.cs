@@ -1,6 +1,8 @@
 namespace Milena.Security;
 
-/// <summary>What a client does with a resource. The numbers are Kafka's, as in ACLs and in the bit sets of KIP-430.</summary>
+/// <summary>
+/// What a client does with a resource. The numbers are Kafka's, as in ACLs and in the bit sets of KIP-430.
+/// </summary>
 public enum Operation : sbyte
 {
     /// <summary>Every operation. Used only in rules.</summary>

@@ -2,12 +2,14 @@ namespace Milena.Security;
 
 /// <summary>The user or service that a connection acts as. The text form is Kafka's: <c>User:alice</c>.</summary>
 /// <remarks>
-/// Principals with different <see cref="Groups"/> are not equal, so that nothing that is kept for one login lends its rights to another.
-/// <see cref="ByName"/> tells whether they are the same user.
+/// Principals with different <see cref="Groups"/> are not equal, so that nothing that is kept for one login lends its
+/// rights to another. <see cref="ByName"/> tells whether they are the same user.
 /// </remarks>
 public sealed record Principal(string Type, string Name)
 {
-    /// <summary>The principal of a client that has not said which user it is, as on a listener without authentication.</summary>
+    /// <summary>
+    /// The principal of a client that has not said which user it is, as on a listener without authentication.
+    /// </summary>
     public static Principal Anonymous { get; } = new(UserType, "ANONYMOUS");
 
     public const string ServiceType = "Service";
@@ -20,7 +22,9 @@ public sealed record Principal(string Type, string Name)
     /// <summary>Compares principals without their groups.</summary>
     public static IEqualityComparer<Principal> ByName { get; } = new NameComparer();
 
-    /// <summary>The groups that the user's token names, sorted. Those of a directory are looked up for each decision instead.</summary>
+    /// <summary>
+    /// The groups that the user's token names, sorted. Those of a directory are looked up for each decision instead.
+    /// </summary>
     public IReadOnlyList<string> Groups { get; private init; } = [];
 
     /// <summary>A service that runs on a node, such as its REST proxy. No user logs in as one.</summary>
@@ -40,9 +44,13 @@ public sealed record Principal(string Type, string Name)
     public Principal In(IEnumerable<string> groups) =>
         this with { Groups = [.. groups.Where(group => group.Length > 0).Distinct().Order(StringComparer.Ordinal)] };
 
-    public bool Equals(Principal? other) => ReferenceEquals(this, other) || (ByName.Equals(this, other) && Groups.SequenceEqual(other!.Groups));
+    public bool Equals(Principal? other) =>
+        ReferenceEquals(this, other) || (ByName.Equals(this, other) && Groups.SequenceEqual(other!.Groups));
 
-    /// <summary>Hashes only the name, because nearly all principals have the same type and each request looks up access rules by this hash.</summary>
+    /// <summary>
+    /// Hashes only the name, because nearly all principals have the same type and each request looks up access rules by
+    /// this hash.
+    /// </summary>
     public override int GetHashCode() => Name.GetHashCode();
 
     public override string ToString() => $"{Type}:{Name}";

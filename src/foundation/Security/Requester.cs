@@ -8,9 +8,13 @@ public sealed record Requester(Principal Principal, string Host)
     private const string GroupsPrefix = "In:";
 
     /// <summary>
-    /// The form that a node sends to another when it acts on this requester's behalf. The first slash ends the address, even if the name has slashes.
+    /// The form that a node sends to another when it acts on this requester's behalf. The first slash ends the address,
+    /// even if the name has slashes.
     /// </summary>
-    /// <remarks>Groups come first, so that a node that does not know them refuses the login, and does not overlook a rule that denies.</remarks>
+    /// <remarks>
+    /// Groups come first, so that a node that does not know them refuses the login, and does not overlook a rule that
+    /// denies.
+    /// </remarks>
     public override string ToString()
     {
         if (Principal.Groups.Count == 0)
@@ -22,7 +26,9 @@ public sealed record Requester(Principal Principal, string Host)
         return $"{GroupsPrefix}{groups}/{Prefix}{Host}/{Principal}";
     }
 
-    /// <summary>Parses a principal alone, or the result of <see cref="ToString"/>, which includes the address and the groups.</summary>
+    /// <summary>
+    /// Parses a principal alone, or the result of <see cref="ToString"/>, which includes the address and the groups.
+    /// </summary>
     internal static (Principal Principal, string? Host) Parse(string text)
     {
         if (text.StartsWith(GroupsPrefix, StringComparison.Ordinal)

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Settings;
 
-/// <summary>Kafka's rules for a change of a running broker's settings that depend on the current values, or on other settings.</summary>
+/// <summary>
+/// Kafka's rules for a change of a running broker's settings that depend on the current values, or on other settings.
+/// </summary>
 public static class BrokerSettingRules
 {
     private const string PerAddress = "max.connections.per.ip";
@@ -11,8 +13,13 @@ public static class BrokerSettingRules
     /// <summary>The sizes of Kafka's thread pools. One change may halve or double them at most.</summary>
     internal static IReadOnlyList<string> ThreadCounts { get; } =
     [
-        "background.threads", "num.io.threads", "num.network.threads", "num.replica.fetchers", "remote.log.reader.threads",
-        "remote.log.manager.copier.thread.pool.size", "remote.log.manager.expiration.thread.pool.size",
+        "background.threads",
+        "num.io.threads",
+        "num.network.threads",
+        "num.replica.fetchers",
+        "remote.log.reader.threads",
+        "remote.log.manager.copier.thread.pool.size",
+        "remote.log.manager.expiration.thread.pool.size",
         "remote.log.manager.follower.thread.pool.size",
     ];
 
@@ -21,22 +28,27 @@ public static class BrokerSettingRules
     /// <param name="after">Returns the value of a broker setting after all changes of the request.</param>
     /// <param name="afterForTopics">Returns the default of a topic setting after all changes of the request.</param>
     /// <returns>Null when the change is allowed, else what is wrong.</returns>
-    public static string? Check(string name, Func<string, string?> before, Func<string, string?> after, Func<string, string?> afterForTopics)
+    public static string? Check(
+        string name, Func<string, string?> before, Func<string, string?> after, Func<string, string?> afterForTopics)
     {
         var value = after(name);
         return name switch
         {
             _ when ThreadCounts.Contains(name) => CheckThreads(name, ParseNumber(before(name)), ParseNumber(value)),
-            "group.consumer.assignment.interval.ms" or "group.share.assignment.interval.ms" or "group.streams.assignment.interval.ms" =>
+            "group.consumer.assignment.interval.ms" or "group.share.assignment.interval.ms"
+                or "group.streams.assignment.interval.ms" =>
                 CheckAssignmentInterval(name, after),
-            "log.retention.ms" when ParseNumber(value) == 0 => $"{name}=0 would delete all records at once. Use -1 for no limit, or at least 1.",
+            "log.retention.ms" when ParseNumber(value) == 0 =>
+                $"{name}=0 would delete all records at once. Use -1 for no limit, or at least 1.",
             "log.retention.ms" or "log.local.retention.ms" => CheckLocalRetention("ms", afterForTopics),
             "log.retention.bytes" or "log.local.retention.bytes" => CheckLocalRetention("bytes", afterForTopics),
             "log.roll.ms" when ParseNumber(value) < 1 => $"{name} must be at least 1.",
             "log.roll.jitter.ms" when ParseNumber(value) < 0 => $"{name} must not be negative.",
-            "log.cleaner.dedupe.buffer.size" when ParseNumber(value) <= ParseNumber(after("log.cleaner.threads")) << 20 =>
+            "log.cleaner.dedupe.buffer.size"
+                when ParseNumber(value) <= ParseNumber(after("log.cleaner.threads")) << 20 =>
                 $"{name} must be more than 1 MiB for each of log.cleaner.threads.",
-            PerAddress or Overrides => CheckConnectionLimits(ParseNumber(after(PerAddress)), SettingDefinition.SplitList(after(Overrides) ?? "")),
+            PerAddress or Overrides => CheckConnectionLimits(
+                ParseNumber(after(PerAddress)), SettingDefinition.SplitList(after(Overrides) ?? "")),
             _ => null,
         };
     }
@@ -97,5 +109,6 @@ public static class BrokerSettingRules
     }
 
     /// <summary>Null for a setting without a value, for which no comparison holds.</summary>
-    private static long? ParseNumber(string? text) => text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
+    private static long? ParseNumber(string? text) =>
+        text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -2,11 +2,14 @@ using System.Globalization;
 
 namespace Milena.Settings;
 
-/// <summary>The timeouts by which nodes take each other for failed. All of them are derived here, so that they stay in order.</summary>
+/// <summary>
+/// The timeouts by which nodes take each other for failed. All of them are derived here, so that they stay in order.
+/// </summary>
 /// <remarks>
-/// The built-in values are shorter than Kafka's defaults, for a fast fail-over. Settings can only lengthen them. Once the session or one of the
-/// timeouts that it depends on is lengthened, a broker that is cut off stops before it is fenced: it notices within
-/// <see cref="CheckQuorum"/> that the quorum is silent, waits for <see cref="ControllerContact"/>, and both end before <see cref="Session"/>.
+/// The built-in values are shorter than Kafka's defaults, for a fast fail-over. Settings can only lengthen them. Once
+/// the session or one of the timeouts that it depends on is lengthened, a broker that is cut off stops before it is
+/// fenced: it notices within <see cref="CheckQuorum"/> that the quorum is silent, waits for
+/// <see cref="ControllerContact"/>, and both end before <see cref="Session"/>.
 /// </remarks>
 public sealed class FailureTimeouts
 {
@@ -15,7 +18,10 @@ public sealed class FailureTimeouts
     private const int BuiltInElectionMs = 500;
     private const int BuiltInRequestMs = 1000;
 
-    /// <summary>Covers the periodic checks by which a broker learns that it has lost contact, and the wait of its last fetch at the leader.</summary>
+    /// <summary>
+    /// Covers the periodic checks by which a broker learns that it has lost contact, and the wait of its last fetch at
+    /// the leader.
+    /// </summary>
     private const int MarginMs = 1000;
 
     /// <summary>Keeps multiples of a timeout within an int.</summary>
@@ -38,7 +44,9 @@ public sealed class FailureTimeouts
         HeartbeatInterval = Ms(ReadClampedMs("broker.heartbeat.interval.ms", 300));
 
         const string sessionName = "broker.session.timeout.ms";
-        var isLengthened = fetchMs > BuiltInFetchMs || electionMs > BuiltInElectionMs || FindConfiguredMs(sessionName) > BuiltInSessionMs;
+        var isLengthened = fetchMs > BuiltInFetchMs
+            || electionMs > BuiltInElectionMs
+            || FindConfiguredMs(sessionName) > BuiltInSessionMs;
         var detectionMs = (int)CheckQuorum.TotalMilliseconds + MarginMs;
         // An election takes up to twice its timeout, and should not affect clients.
         var maxElectionLength = 2 * electionMs;
@@ -46,7 +54,8 @@ public sealed class FailureTimeouts
         var sessionMs = ReadClampedMs(sessionName, minSessionMs, minSessionMs, Math.Max(minSessionMs, MaxMs));
         Session = Ms(sessionMs);
         ControllerContact = Ms(isLengthened ? sessionMs - detectionMs : maxElectionLength);
-        // By default, this is four times the interval between a node's quorum requests, and ends before the heartbeats' timeout.
+        // By default, this is four times the interval between a node's quorum requests, and ends before the heartbeats'
+        // timeout.
         QuorumSilence = Ms(isLengthened ? sessionMs : BuiltInFetchMs);
     }
 
@@ -82,15 +91,20 @@ public sealed class FailureTimeouts
     /// <summary>A sentence for each setting whose value is not used as given.</summary>
     public IReadOnlyList<string> Corrections => _corrections;
 
-    /// <summary>Lengthens a timeout for silence by as much as the session is lengthened. Such timeouts thus keep their order.</summary>
+    /// <summary>
+    /// Lengthens a timeout for silence by as much as the session is lengthened. Such timeouts thus keep their order.
+    /// </summary>
     public TimeSpan ForSilence(TimeSpan builtIn) => builtIn + Session - Ms(BuiltInSessionMs);
 
-    /// <summary>Lengthens a timeout for one response by as much as the quorum's request timeout is lengthened.</summary>
+    /// <summary>
+    /// Lengthens a timeout for one response by as much as the quorum's request timeout is lengthened.
+    /// </summary>
     public TimeSpan ForResponse(TimeSpan builtIn) => builtIn + QuorumRequest - Ms(BuiltInRequestMs);
 
     private static TimeSpan Ms(int ms) => TimeSpan.FromMilliseconds(ms);
 
-    private int? FindConfiguredMs(string name) => _settings.FindSet(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+    private int? FindConfiguredMs(string name) =>
+        _settings.FindSet(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
     private int ReadClampedMs(string name, int builtIn, int? min = null, int max = MaxMs)
     {
@@ -99,7 +113,8 @@ public sealed class FailureTimeouts
         if (effective != configured)
         {
             var bound = effective > configured ? "shortest" : "longest";
-            _corrections.Add($"{name} is {effective} instead of {configured}: that is the {bound} value that fits the other failure detectors");
+            _corrections.Add(
+                $"{name} is {effective} instead of {configured}: that is the {bound} value that fits the other failure detectors");
         }
 
         return effective;

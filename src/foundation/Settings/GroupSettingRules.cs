@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Settings;
 
-/// <summary>Rules that bind the settings of one group to each other, and to the bounds that the brokers' settings give.</summary>
+/// <summary>
+/// Rules that bind the settings of one group to each other, and to the bounds that the brokers' settings give.
+/// </summary>
 public static class GroupSettingRules
 {
     /// <param name="configs">The group's settings, each already valid by itself.</param>

@@ -2,10 +2,15 @@ using Milena.Model;
 
 namespace Milena.Settings;
 
-/// <summary>What may change on a topic with a key index. Each key must stay in the partition in which a read looks for it.</summary>
+/// <summary>
+/// What may change on a topic with a key index. Each key must stay in the partition in which a read looks for it.
+/// </summary>
 public static class KeyIndexRules
 {
-    /// <summary>They are kept when a client replaces all settings of a topic, because a tool that omits them would end the index for good.</summary>
+    /// <summary>
+    /// They are kept when a client replaces all settings of a topic, because a tool that omits them would end the index
+    /// for good.
+    /// </summary>
     public static IReadOnlyList<string> Settings { get; } = [KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
 
     public static bool IsOn(IReadOnlyDictionary<string, string> configs) => IsTrue(configs, KeyIndexes.Setting);
@@ -23,7 +28,8 @@ public static class KeyIndexRules
     }
 
     /// <returns>Null, or why an existing topic cannot get these settings.</returns>
-    public static string? CheckChange(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after, int partitions)
+    public static string? CheckChange(
+        IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> after, int partitions)
     {
         if (partitions > 1 && IsOn(after) && !IsOn(before))
         {

@@ -3,7 +3,9 @@ using Milena.Platform;
 
 namespace Milena.Settings;
 
-/// <summary>The keys that a reader of settings knows. It words the message about any other key, the same for all readers.</summary>
+/// <summary>
+/// The keys that a reader of settings knows. It words the message about any other key, the same for all readers.
+/// </summary>
 /// <remarks>It never sees a value, so no message has a secret.</remarks>
 /// <param name="names">A star stands for any text.</param>
 internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = false)
@@ -12,7 +14,8 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     private const int MaxWordLength = 24;
     private const int MaxOmittedWords = 2;
 
-    private readonly HashSet<string> _names = new(names, ignoreCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
+    private readonly HashSet<string> _names =
+        new(names, ignoreCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
 
     /// <summary>Keys of the product whose names the reader uses, which it accepts and does not act on.</summary>
     public KnownKeys? WithoutEffect { get; init; }
@@ -26,7 +29,9 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
         return $"Unknown {noun} '{Shown(key)}'.{suggestion}";
     }
 
-    /// <summary>A key as messages show it. A slip in a file can make a value part of its key, or a line of a certificate a key.</summary>
+    /// <summary>
+    /// A key as messages show it. A slip in a file can make a value part of its key, or a line of a certificate a key.
+    /// </summary>
     public static string Shown(string key)
     {
         var start = key.Length - key.AsSpan().TrimStart().Length;
@@ -38,7 +43,8 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     }
 
     public bool Has(string key) =>
-        _names.Contains(key) || _names.Any(name => name.Contains('*') && FileSystemName.MatchesSimpleExpression(name, key, ignoreCase));
+        _names.Contains(key)
+        || _names.Any(name => name.Contains('*') && FileSystemName.MatchesSimpleExpression(name, key, ignoreCase));
 
     public bool IsMistyped(string key) => !Has(key) && Spelling.FindMistyped(key, _names) is not null;
 
@@ -46,8 +52,10 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     public string? Nearest(string key)
     {
         var known = _names.Concat(WithoutEffect?._names ?? []).Where(name => !name.EndsWith('*')).ToList();
-        var current = key.Replace("whitelist", "include", StringComparison.Ordinal).Replace("blacklist", "exclude", StringComparison.Ordinal);
-        return Spelling.FindMistyped(key, known) ?? Spelling.Nearest(current, known.Where(name => IsPlausibleSuggestion(current, name, known)));
+        var current = key.Replace("whitelist", "include", StringComparison.Ordinal)
+            .Replace("blacklist", "exclude", StringComparison.Ordinal);
+        return Spelling.FindMistyped(key, known)
+            ?? Spelling.Nearest(current, known.Where(name => IsPlausibleSuggestion(current, name, known)));
     }
 
     /// <returns>Null for a key that has an effect, else a warning.</returns>
@@ -67,15 +75,20 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     }
 
     /// <summary>The warnings about some keys, in the order of the keys' names.</summary>
-    public IEnumerable<string> Check(IEnumerable<string> keys) => keys.Order(StringComparer.Ordinal).Select(Check).OfType<string>();
+    public IEnumerable<string> Check(IEnumerable<string> keys) =>
+        keys.Order(StringComparer.Ordinal).Select(Check).OfType<string>();
 
-    /// <summary>Rules out a name that shares too few words with a key, and one that only stands above it, as <c>transforms</c> does.</summary>
+    /// <summary>
+    /// Rules out a name that shares too few words with a key, and one that only stands above it, as <c>transforms</c>
+    /// does.
+    /// </summary>
     private static bool IsPlausibleSuggestion(string key, string name, List<string> known)
     {
         var keyWords = key.AsSpan().Count('.') + 1;
         var nameWords = name.AsSpan().Count('.') + 1;
         var prefix = $"{name}.";
-        var isParent = key.StartsWith(prefix, StringComparison.Ordinal) && known.Exists(other => other.StartsWith(prefix, StringComparison.Ordinal));
+        var isParent = key.StartsWith(prefix, StringComparison.Ordinal)
+            && known.Exists(other => other.StartsWith(prefix, StringComparison.Ordinal));
         return !isParent && nameWords <= keyWords + MaxOmittedWords && 2 * nameWords > keyWords;
     }
 }

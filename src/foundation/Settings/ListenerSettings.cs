@@ -1,18 +1,21 @@
 namespace Milena.Settings;
 
 /// <summary>
-/// Broker settings for a single listener (KIP-103): <c>listener.name.NAME.SETTING</c>, with the listener's name in lower case. A setting for one SASL
-/// mechanism has the mechanism after the name, as in <c>listener.name.clients.plain.sasl.jaas.config</c>.
+/// Broker settings for a single listener (KIP-103): <c>listener.name.NAME.SETTING</c>, with the listener's name in
+/// lower case. A setting for one SASL mechanism has the mechanism after the name, as in
+/// <c>listener.name.clients.plain.sasl.jaas.config</c>.
 /// </summary>
 public static class ListenerSettings
 {
     private const string Prefix = "listener.name.";
 
     /// <summary>The settings that say which listeners a broker has, and at which addresses.</summary>
-    public static IReadOnlyList<string> Defining { get; } = ["listeners", "advertised.listeners", "listener.security.protocol.map"];
+    public static IReadOnlyList<string> Defining { get; } =
+        ["listeners", "advertised.listeners", "listener.security.protocol.map"];
 
     /// <summary>The limits that Kafka also has for single listeners.</summary>
-    private static readonly string[] Limits = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
+    private static readonly string[] Limits =
+        ["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
     /// <param name="mechanism">Null for a setting that is not for one mechanism.</param>
     public static string NameOf(string listener, string setting, string? mechanism = null)
@@ -27,17 +30,26 @@ public static class ListenerSettings
         && name.Contains(".ssl.", StringComparison.Ordinal)
         && SettingTable.Broker.Find(name) is not null;
 
-    /// <summary>Whether the name is a limit of a listener. Unlike the listener's other settings, these can be set for all brokers at once.</summary>
+    /// <summary>
+    /// Whether the name is a limit of a listener. Unlike the listener's other settings, these can be set for all
+    /// brokers at once.
+    /// </summary>
     public static bool IsLimit(string name) => Limits.Contains(WithoutPrefix(name));
 
-    /// <returns>The name of the setting after the listener and the mechanism; null if the name is not a listener setting.</returns>
+    /// <returns>
+    /// The name of the setting after the listener and the mechanism; null if the name is not a listener setting.
+    /// </returns>
     internal static string? WithoutPrefix(string name) => FindUnprefixed(name, SettingTable.Broker.ByName)?.Name;
 
-    /// <returns>The definition of the setting after the prefix, without a default; null if the name is not a listener setting.</returns>
-    internal static SettingDefinition? Find(string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings) =>
+    /// <returns>
+    /// The definition of the setting after the prefix, without a default; null if the name is not a listener setting.
+    /// </returns>
+    internal static SettingDefinition? Find(
+        string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings) =>
         FindUnprefixed(name, brokerSettings) is { } definition ? definition with { Name = name, Default = null } : null;
 
-    private static SettingDefinition? FindUnprefixed(string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings)
+    private static SettingDefinition? FindUnprefixed(
+        string name, IReadOnlyDictionary<string, SettingDefinition> brokerSettings)
     {
         if (!name.StartsWith(Prefix, StringComparison.Ordinal))
         {
@@ -46,7 +58,8 @@ public static class ListenerSettings
 
         for (var dot = name.IndexOf('.', Prefix.Length); dot > Prefix.Length; dot = name.IndexOf('.', dot + 1))
         {
-            if (brokerSettings.TryGetValue(name[(dot + 1)..], out var definition) && CanBeSetPerListener(definition.Name))
+            if (brokerSettings.TryGetValue(name[(dot + 1)..], out var definition)
+                && CanBeSetPerListener(definition.Name))
             {
                 return definition;
             }

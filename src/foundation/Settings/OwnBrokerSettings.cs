@@ -1,7 +1,8 @@
 namespace Milena.Settings;
 
 /// <summary>
-/// Broker settings that Kafka does not have. They are set at run time, not in a configuration file, so that every controller sees the same values.
+/// Broker settings that Kafka does not have. They are set at run time, not in a configuration file, so that every
+/// controller sees the same values.
 /// </summary>
 public static class OwnBrokerSettings
 {
@@ -15,7 +16,8 @@ public static class OwnBrokerSettings
     public const string SettleMs = "milena.balancer.settle.ms";
 
     /// <summary>
-    /// How long after its return a broker that is in sync everywhere gets its leaderships back; -1: at the next periodic leader rebalance.
+    /// How long after its return a broker that is in sync everywhere gets its leaderships back; -1: at the next
+    /// periodic leader rebalance.
     /// </summary>
     public const string LeaderReturnMs = "milena.leader.return.ms";
 

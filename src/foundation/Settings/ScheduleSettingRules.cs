@@ -3,14 +3,23 @@ using Milena.Model;
 
 namespace Milena.Settings;
 
-/// <summary>What the settings of a schedule topic must be, so that no schedule is lost, repeated, or delivered unchecked.</summary>
+/// <summary>
+/// What the settings of a schedule topic must be, so that no schedule is lost, repeated, or delivered unchecked.
+/// </summary>
 public static class ScheduleSettingRules
 {
-    /// <summary>A scheduler that reads a schedule must still find its tombstone, however long the reading takes.</summary>
+    /// <summary>
+    /// A scheduler that reads a schedule must still find its tombstone, however long the reading takes.
+    /// </summary>
     private const long MinDeleteRetentionMs = 3_600_000;
 
     private static readonly string[] TargetOnlySettings =
-        ["confluent.key.schema.validation", "confluent.value.schema.validation", KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
+        [
+            "confluent.key.schema.validation",
+            "confluent.value.schema.validation",
+            KeyIndexes.Setting,
+            KeyIndexes.ConditionalOnlySetting,
+        ];
 
     /// <param name="configs">All settings of a topic. Values have passed <see cref="TopicSettingRules.Check"/>.</param>
     /// <returns>Null if they fit together.</returns>
@@ -36,7 +45,8 @@ public static class ScheduleSettingRules
             return "A schedule topic needs cleanup.policy=compact, because retention would delete schedules that still wait.";
         }
 
-        if (configs.TryGetValue("delete.retention.ms", out var retentionMs) && long.Parse(retentionMs, CultureInfo.InvariantCulture) < MinDeleteRetentionMs)
+        if (configs.TryGetValue("delete.retention.ms", out var retentionMs)
+            && long.Parse(retentionMs, CultureInfo.InvariantCulture) < MinDeleteRetentionMs)
         {
             return $"A schedule topic needs a delete.retention.ms of at least {MinDeleteRetentionMs}: tombstones mark its delivered schedules.";
         }
@@ -54,9 +64,13 @@ public static class ScheduleSettingRules
         return null;
     }
 
-    /// <summary>Each record was authorized and checked for the target that its topic had when it was written, so the target never changes.</summary>
+    /// <summary>
+    /// Each record was authorized and checked for the target that its topic had when it was written, so the target
+    /// never changes.
+    /// </summary>
     /// <returns>Null if the target stays as it is.</returns>
-    public static string? CheckChange(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs)
+    public static string? CheckChange(
+        IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs)
     {
         if (before.GetValueOrDefault(Schedules.TargetSetting) == configs.GetValueOrDefault(Schedules.TargetSetting))
         {

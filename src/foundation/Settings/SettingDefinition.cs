@@ -19,17 +19,27 @@ public enum SettingType : byte
 
 /// <summary>One Kafka setting: its name, type, default, and which values it takes.</summary>
 /// <param name="Default">The default value, as text; null if there is none.</param>
-/// <param name="Valid">Text of the last column of the tables: <c>min..max</c>, <c>in a,b</c>, <c>in-any-case a,b</c>, or a named rule.</param>
-/// <param name="BrokerSynonyms">For a topic setting, the broker settings it falls back to, the first one set winning.</param>
-public sealed record SettingDefinition(string Name, SettingType Type, string? Default, string Valid, IReadOnlyList<string> BrokerSynonyms)
+/// <param name="Valid">
+/// Text of the last column of the tables: <c>min..max</c>, <c>in a,b</c>, <c>in-any-case a,b</c>, or a named rule.
+/// </param>
+/// <param name="BrokerSynonyms">
+/// For a topic setting, the broker settings it falls back to, the first one set winning.
+/// </param>
+public sealed record SettingDefinition(
+    string Name, SettingType Type, string? Default, string Valid, IReadOnlyList<string> BrokerSynonyms)
 {
     public bool IsSensitive => Type == SettingType.Password;
 
-    /// <summary>Whether Kafka's own table lacks the setting: it belongs to Kafka's authorizer, Confluent, Milena, or a later Kafka version.</summary>
-    public bool IsBeyondKafka => Name.StartsWith("confluent.", StringComparison.Ordinal) || Name.StartsWith("milena.", StringComparison.Ordinal)
-        || Name.StartsWith("errors.deadletterqueue.", StringComparison.Ordinal) || Name.StartsWith("ldap.", StringComparison.Ordinal)
-        || Name is "share.ordering" or "share.release.backoff.ms" or "share.release.backoff.max.ms"
-            or "super.users" or "allow.everyone.if.no.acl.found";
+    /// <summary>
+    /// Whether Kafka's own table lacks the setting: it belongs to Kafka's authorizer, Confluent, Milena, or a later
+    /// Kafka version.
+    /// </summary>
+    public bool IsBeyondKafka =>
+        Name.StartsWith("confluent.", StringComparison.Ordinal) || Name.StartsWith("milena.", StringComparison.Ordinal)
+            || Name.StartsWith("errors.deadletterqueue.", StringComparison.Ordinal)
+            || Name.StartsWith("ldap.", StringComparison.Ordinal)
+            || Name is "share.ordering" or "share.release.backoff.ms" or "share.release.backoff.max.ms"
+                or "super.users" or "allow.everyone.if.no.acl.found";
 
     /// <returns>Null when the value is acceptable, else one sentence that says what is wrong.</returns>
     public string? Check(string? value)
@@ -41,7 +51,8 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
 
         return Type switch
         {
-            SettingType.Boolean => bool.TryParse(value, out _) ? null : DescribeInvalidValue(value, "expected true or false"),
+            SettingType.Boolean =>
+                bool.TryParse(value, out _) ? null : DescribeInvalidValue(value, "expected true or false"),
             SettingType.Short => CheckNumber(value, short.MinValue, short.MaxValue),
             SettingType.Int => CheckNumber(value, int.MinValue, int.MaxValue),
             SettingType.Long => CheckNumber(value, long.MinValue, long.MaxValue),
@@ -51,7 +62,10 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         };
     }
 
-    /// <summary>The canonical spelling in which Kafka reports a value that has passed <see cref="Check"/>. Doubles stay as written.</summary>
+    /// <summary>
+    /// The canonical spelling in which Kafka reports a value that has passed <see cref="Check"/>. Doubles stay as
+    /// written.
+    /// </summary>
     public string Spell(string value) => Type switch
     {
         SettingType.Boolean => bool.Parse(value) ? "true" : "false",
@@ -61,7 +75,9 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         _ => value,
     };
 
-    /// <summary>A valid value as the metadata log holds it. Booleans and whole numbers have one spelling there, for all readers.</summary>
+    /// <summary>
+    /// A valid value as the metadata log holds it. Booleans and whole numbers have one spelling there, for all readers.
+    /// </summary>
     public string ToStored(string value) => Type == SettingType.List ? value : Spell(value);
 
     /// <summary>The members of a list setting, trimmed; an empty text is an empty list.</summary>
@@ -70,14 +86,18 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
 
     private string? CheckNumber(string value, long min, long max)
     {
-        if (!long.TryParse(value.Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+        if (!long.TryParse(value.Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            || number < min
+            || number > max)
         {
             return DescribeInvalidValue(value, $"not a number of type {Type.ToString().ToUpperInvariant()}");
         }
 
         if (Valid == "gzip-level")
         {
-            return number is -1 or (>= 1 and <= 9) ? null : DescribeInvalidValue(value, "value must be -1 or from 1 to 9");
+            return number is -1 or (>= 1 and <= 9)
+                ? null
+                : DescribeInvalidValue(value, "value must be -1 or from 1 to 9");
         }
 
         return CheckRange(value, number);
@@ -124,13 +144,17 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         var members = parts.Length > 1 ? parts[1].Split(',') : [];
         return rule switch
         {
-            "in" when !members.Contains(value) => DescribeInvalidValue(value, $"string must be one of: {string.Join(", ", members)}"),
+            "in" when !members.Contains(value) =>
+                DescribeInvalidValue(value, $"string must be one of: {string.Join(", ", members)}"),
             "in-any-case" when !members.Contains(value, StringComparer.OrdinalIgnoreCase) =>
                 DescribeInvalidValue(value, $"string must be one of: {string.Join(", ", members)}"),
             "nonempty" when value.Length == 0 => DescribeInvalidValue(value, "string must be non-empty"),
             "offset-reset" when !IsOffsetReset(value) =>
-                DescribeInvalidValue(value, "must be latest, earliest, or by_duration: with a duration of ISO 8601, such as by_duration:PT1H"),
-            "throttled-replicas" when !IsThrottledReplica(value) => DescribeInvalidValue(value, "must be * or a list of partition:broker pairs"),
+                DescribeInvalidValue(
+                    value,
+                    "must be latest, earliest, or by_duration: with a duration of ISO 8601, such as by_duration:PT1H"),
+            "throttled-replicas" when !IsThrottledReplica(value) =>
+                DescribeInvalidValue(value, "must be * or a list of partition:broker pairs"),
             _ => null,
         };
     }
@@ -165,7 +189,8 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         _ => false,
     };
 
-    private static double? ParseBound(string text) => text.Length == 0 ? null : double.Parse(text, CultureInfo.InvariantCulture);
+    private static double? ParseBound(string text) =>
+        text.Length == 0 ? null : double.Parse(text, CultureInfo.InvariantCulture);
 
     private string DescribeInvalidValue(string value, string reason)
     {

@@ -3,7 +3,9 @@ using System.Collections.Frozen;
 namespace Milena.Settings;
 
 /// <summary>What a setting does, for DescribeConfigs and the reference pages.</summary>
-/// <param name="UnsetValue">What applies if the setting is not set, where that is not <see cref="SettingDefinition.Default"/>; else null.</param>
+/// <param name="UnsetValue">
+/// What applies if the setting is not set, where that is not <see cref="SettingDefinition.Default"/>; else null.
+/// </param>
 public sealed record SettingDescription(string Text, string? UnsetValue = null)
 {
     public override string ToString() => UnsetValue is null ? Text : $"{Text} If it is not set, {UnsetValue} applies.";
@@ -53,7 +55,9 @@ public static class SettingDescriptions
             {
                 var unless = index == 0 ? "" : $", unless {string.Join(" or ", synonyms.Take(index))} is set";
                 descriptions.Add(
-                    (SettingTable.Broker, synonym), new SettingDescription($"{text} The default of each {kind}'s {name}{DescribeUnit(synonym)}{unless}."));
+                    (SettingTable.Broker, synonym),
+                    new SettingDescription(
+                        $"{text} The default of each {kind}'s {name}{DescribeUnit(synonym)}{unless}."));
             }
         }
 

@@ -26,7 +26,9 @@ public sealed class SettingTable
 
     internal IReadOnlyDictionary<string, SettingDefinition> ByName => _byName;
 
-    /// <param name="name">The name of a setting. The broker table also finds those of single listeners and providers of secrets.</param>
+    /// <param name="name">
+    /// The name of a setting. The broker table also finds those of single listeners and providers of secrets.
+    /// </param>
     public SettingDefinition? Find(string name)
     {
         if (_byName.TryGetValue(name, out var definition))
@@ -48,7 +50,8 @@ public sealed class SettingTable
         KnownKeys.Describe(name, Spelling.Nearest(name, _byName.Keys.Concat(others)));
 
     /// <summary>What follows Kafka's own message about an unknown name; empty if no name is near.</summary>
-    public string Suggest(string name) => Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } suggestion ? $".{suggestion}" : "";
+    public string Suggest(string name) =>
+        Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } suggestion ? $".{suggestion}" : "";
 
     private static SettingDefinition? FindProviderSetting(string name)
     {
@@ -64,7 +67,8 @@ public sealed class SettingTable
         return isKnown ? new SettingDefinition(name, SettingType.String, null, "", []) : null;
     }
 
-    private static SettingTable Load(string file) => new(EmbeddedTable.Read(file).Select(ParseDefinition), isOfBrokers: file == BrokerFile);
+    private static SettingTable Load(string file) =>
+        new(EmbeddedTable.Read(file).Select(ParseDefinition), isOfBrokers: file == BrokerFile);
 
     private static SettingDefinition ParseDefinition(string line)
     {

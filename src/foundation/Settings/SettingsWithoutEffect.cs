@@ -2,18 +2,24 @@ using System.Collections.Frozen;
 
 namespace Milena.Settings;
 
-/// <summary>Broker settings that are accepted because Kafka has them, although the features that they control do not exist here yet.</summary>
+/// <summary>
+/// Broker settings that are accepted because Kafka has them, although the features that they control do not exist here
+/// yet.
+/// </summary>
 /// <remarks>The list is an embedded resource. <c>SettingEffectTests</c> holds it to the source code.</remarks>
 public static class SettingsWithoutEffect
 {
     private static readonly FrozenSet<string> Names = EmbeddedTable.Read("WithoutEffect.table").ToFrozenSet();
 
     /// <param name="name">A broker setting, with or without a listener's prefix.</param>
-    public static bool Contains(string name) => Names.Contains(ListenerSettings.WithoutPrefix(name) ?? name) || ListenerSettings.IsLimit(name);
+    public static bool Contains(string name) =>
+        Names.Contains(ListenerSettings.WithoutPrefix(name) ?? name) || ListenerSettings.IsLimit(name);
 
     public static IEnumerable<string> All => Names;
 
-    /// <returns>A sentence for the user; null if the setting has its effect when it is in a node's configuration.</returns>
+    /// <returns>
+    /// A sentence for the user; null if the setting has its effect when it is in a node's configuration.
+    /// </returns>
     public static string? Explain(string name) => Contains(name) ? "No effect in this version of Milena." : null;
 
     /// <returns>A sentence for the user; null if the setting has its effect when it is set at run time.</returns>

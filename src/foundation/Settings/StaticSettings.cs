@@ -9,7 +9,8 @@ public sealed class StaticSettings
     private readonly FrozenDictionary<string, string> _configuredValues;
 
     /// <param name="set">Kafka's names and their values, already checked with <see cref="Check"/>.</param>
-    public StaticSettings(IEnumerable<KeyValuePair<string, string>> set) => _configuredValues = set.ToFrozenDictionary();
+    public StaticSettings(IEnumerable<KeyValuePair<string, string>> set) =>
+        _configuredValues = set.ToFrozenDictionary();
 
     /// <summary>The longest time that timers accept. Kafka writes "never" as the largest long.</summary>
     private const long MaxMs = int.MaxValue - 1L;
@@ -37,7 +38,8 @@ public sealed class StaticSettings
 
     public bool GetBool(string name) => bool.Parse(GetString(name));
 
-    public TimeSpan GetMs(string name) => TimeSpan.FromMilliseconds(Math.Clamp(GetLong(name), (long)TimeSpan.MinValue.TotalMilliseconds, MaxMs));
+    public TimeSpan GetMs(string name) =>
+        TimeSpan.FromMilliseconds(Math.Clamp(GetLong(name), (long)TimeSpan.MinValue.TotalMilliseconds, MaxMs));
 
     /// <returns>Null when the setting is known and the value fits it, else one line that says what to do.</returns>
     public static string? Check(string name, string value)
@@ -51,5 +53,6 @@ public sealed class StaticSettings
     }
 
     private static SettingDefinition GetDefinition(string name) =>
-        SettingTable.Broker.Find(name) ?? throw new ArgumentException($"There is no broker setting {name}.", nameof(name));
+        SettingTable.Broker.Find(name)
+        ?? throw new ArgumentException($"There is no broker setting {name}.", nameof(name));
 }

@@ -3,10 +3,15 @@ using Milena.Model;
 
 namespace Milena.Settings;
 
-/// <summary>What may be set on a topic: a known name, a value of its type, and nothing that Milena would have to ignore.</summary>
+/// <summary>
+/// What may be set on a topic: a known name, a value of its type, and nothing that Milena would have to ignore.
+/// </summary>
 public static class TopicSettingRules
 {
-    /// <summary>What people have written about a topic. Brokers report it only by name, so that tools which copy settings never see it.</summary>
+    /// <summary>
+    /// What people have written about a topic. Brokers report it only by name, so that tools which copy settings never
+    /// see it.
+    /// </summary>
     public const string Note = "milena.note";
 
     /// <summary>Every broker keeps all notes in memory.</summary>
@@ -15,13 +20,17 @@ public static class TopicSettingRules
     private const long UnlimitedRetention = -1;
     private const long SameAsTotalRetention = -2;
 
-    /// <summary>Settings whose feature does not exist here yet, each with the only accepted value, which turns the feature off.</summary>
+    /// <summary>
+    /// Settings whose feature does not exist here yet, each with the only accepted value, which turns the feature off.
+    /// </summary>
     private static readonly Dictionary<string, string> UnsupportedSettings = new()
     {
         ["remote.log.delete.on.disable"] = "false",
     };
 
-    /// <summary>The settings that brokers report only by name, and keep when a client replaces all settings of a topic.</summary>
+    /// <summary>
+    /// The settings that brokers report only by name, and keep when a client replaces all settings of a topic.
+    /// </summary>
     public static IReadOnlyList<string> Unlisted { get; } = [Note, TopicForks.Setting];
 
     /// <returns>Null when the setting may be made, else what is wrong with it.</returns>
@@ -63,7 +72,8 @@ public static class TopicSettingRules
     /// <summary>Rules for tiered storage, with Kafka's error messages.</summary>
     /// <param name="before">The settings that the topic has; none for a new one.</param>
     /// <param name="configs">The topic's new settings. Values have passed <see cref="Check"/>.</param>
-    public static string? CheckTier(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs, StaticSettings brokers)
+    public static string? CheckTier(
+        IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs, StaticSettings brokers)
     {
         if (!IsTrue(configs, RemoteStorageEnable))
         {
@@ -80,7 +90,8 @@ public static class TopicSettingRules
             return "The topic asks for remote storage, and the brokers have none. Start them with remote.log.storage.system.enable=true.";
         }
 
-        if (configs.TryGetValue("cleanup.policy", out var policy) && SettingDefinition.SplitList(policy).Contains("compact"))
+        if (configs.TryGetValue("cleanup.policy", out var policy)
+            && SettingDefinition.SplitList(policy).Contains("compact"))
         {
             return "A compacted topic cannot use remote storage. Set cleanup.policy=delete, or leave remote storage off.";
         }

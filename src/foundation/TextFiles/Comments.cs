@@ -7,7 +7,9 @@ public sealed partial class Comments
 {
     private readonly Regex _parts;
 
-    /// <param name="parts">Matches comments as the group <c>comment</c>, and quoted texts, in which no comment begins.</param>
+    /// <param name="parts">
+    /// Matches comments as the group <c>comment</c>, and quoted texts, in which no comment begins.
+    /// </param>
     private Comments(Regex parts) => _parts = parts;
 
     /// <summary>The comments of SQL.</summary>

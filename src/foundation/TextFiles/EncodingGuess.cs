@@ -4,7 +4,9 @@ using System.Text.Unicode;
 namespace Milena.TextFiles;
 
 /// <summary>The encoding of a text that does not name one.</summary>
-/// <param name="Notice">Why the text may be in another encoding, as a sentence about "It" without a full stop; null for Unicode.</param>
+/// <param name="Notice">
+/// Why the text may be in another encoding, as a sentence about "It" without a full stop; null for Unicode.
+/// </param>
 public sealed record EncodingGuess(Encoding Encoding, string? Notice)
 {
     private const int BlockBytes = 64 << 10;
@@ -13,14 +15,22 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     private const int MaxUtf8CharBytes = 4;
     private const int MaxExampleLength = 30;
 
-    /// <summary>A word as the code page reads it, by which a user can judge the guess; null for Unicode. It may be part of a secret.</summary>
+    /// <summary>
+    /// A word as the code page reads it, by which a user can judge the guess; null for Unicode. It may be part of a
+    /// secret.
+    /// </summary>
     public string? Example { get; private init; }
 
-    /// <summary>Reads the whole text: UTF-16 or UTF-32 if it shows their marks, UTF-8 if it is valid, else a code page.</summary>
+    /// <summary>
+    /// Reads the whole text: UTF-16 or UTF-32 if it shows their marks, UTF-8 if it is valid, else a code page.
+    /// </summary>
     /// <param name="open">Opens the text at its start; called up to three times.</param>
-    /// <param name="detect">Finds the encoding of a sample in another script than Latin, or returns null. Without it such a text is refused.</param>
+    /// <param name="detect">
+    /// Finds the encoding of a sample in another script than Latin, or returns null. Without it such a text is refused.
+    /// </param>
     /// <exception cref="EncodingException">No encoding fits the text. The message names the line.</exception>
-    public static EncodingGuess Of(Func<Stream> open, Func<byte[], Encoding?>? detect = null, CancellationToken cancellation = default)
+    public static EncodingGuess Of(
+        Func<Stream> open, Func<byte[], Encoding?>? detect = null, CancellationToken cancellation = default)
     {
         using (var stream = open())
         {
@@ -61,7 +71,9 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
         };
     }
 
-    /// <summary>Checks an encoding that the user has named. A code page accepts any bytes, and garbles a text that is in UTF-8.</summary>
+    /// <summary>
+    /// Checks an encoding that the user has named. A code page accepts any bytes, and garbles a text that is in UTF-8.
+    /// </summary>
     /// <returns>A garbled word, if most words beyond ASCII are in UTF-8; else null.</returns>
     public static string? FindGarbled(Func<Stream> open, Encoding codePage, CancellationToken cancellation = default)
     {
@@ -72,7 +84,9 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
 
     /// <summary>Prefers a word to a single character, which says less about the encoding.</summary>
     private static string? ChooseExample(List<byte[]> words, Encoding encoding) =>
-        words.OrderBy(word => word.Length == 1).Select(word => string.Concat(encoding.GetString(word).Take(MaxExampleLength))).FirstOrDefault();
+        words.OrderBy(word => word.Length == 1)
+            .Select(word => string.Concat(encoding.GetString(word).Take(MaxExampleLength)))
+            .FirstOrDefault();
 
     /// <summary>The distinct words that have bytes beyond ASCII, in the order of the text.</summary>
     private static List<byte[]> ReadNonAsciiWords(Func<Stream> open, CancellationToken cancellation)

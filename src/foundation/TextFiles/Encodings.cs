@@ -23,7 +23,9 @@ public static class Encodings
         ["MS932"] = "shift_jis",
     };
 
-    /// <summary>Finds an encoding by its name at IANA or in Java, such as <c>windows-1252</c> or <c>Cp1252</c>.</summary>
+    /// <summary>
+    /// Finds an encoding by its name at IANA or in Java, such as <c>windows-1252</c> or <c>Cp1252</c>.
+    /// </summary>
     /// <returns>Null if there is none.</returns>
     public static Encoding? Find(string name)
     {
@@ -56,7 +58,9 @@ public static class Encodings
         _ => null,
     };
 
-    /// <summary>Recognizes UTF-16 and UTF-32 by a byte order mark, or by the zeros that they write beside each ASCII character.</summary>
+    /// <summary>
+    /// Recognizes UTF-16 and UTF-32 by a byte order mark, or by the zeros that they write beside each ASCII character.
+    /// </summary>
     /// <returns>Null for all other encodings.</returns>
     public static Encoding? FindWide(ReadOnlySpan<byte> text)
     {

@@ -4,7 +4,9 @@ using System.Text.Unicode;
 namespace Milena.TextFiles;
 
 /// <summary>The first place at which a text is not valid UTF-8.</summary>
-/// <param name="IsCutOff">Whether the only fault is that the text ends within a character, as a file may while a program writes it.</param>
+/// <param name="IsCutOff">
+/// Whether the only fault is that the text ends within a character, as a file may while a program writes it.
+/// </param>
 public sealed record InvalidUtf8(long Line, bool IsCutOff)
 {
     private const int BlockBytes = 64 << 10;
@@ -28,9 +30,16 @@ public sealed record InvalidUtf8(long Line, bool IsCutOff)
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
-            var count = carriedBytes + text.ReadAtLeast(block.AsSpan(carriedBytes), block.Length - carriedBytes, throwOnEndOfStream: false);
+            var count = carriedBytes
+                + text.ReadAtLeast(block.AsSpan(carriedBytes), block.Length - carriedBytes, throwOnEndOfStream: false);
             var isLast = count < block.Length;
-            var status = Utf8.ToUtf16(block.AsSpan(0, count), characters, out var validBytes, out _, replaceInvalidSequences: false, isFinalBlock: false);
+            var status = Utf8.ToUtf16(
+                block.AsSpan(0, count),
+                characters,
+                out var validBytes,
+                out _,
+                replaceInvalidSequences: false,
+                isFinalBlock: false);
             lineFeeds += block.AsSpan(0, validBytes).Count((byte)'\n');
             carriageReturns += block.AsSpan(0, validBytes).Count((byte)'\r');
             var hasLeftoverBytes = isLast && validBytes < count;

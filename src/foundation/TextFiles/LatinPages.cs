@@ -8,18 +8,24 @@ internal static class LatinPages
     /// <summary>Signs that stand beside or within words in any language.</summary>
     private const string CommonSymbols = "’‘´·–—…\u00A0\u00AD°«»“”®™©§€×÷±•";
 
-    /// <summary>Signs of Windows-1252 that hardly ever follow a letter. DOS and the Macintosh have letters in their places.</summary>
+    /// <summary>
+    /// Signs of Windows-1252 that hardly ever follow a letter. DOS and the Macintosh have letters in their places.
+    /// </summary>
     private const string RareSymbols = "‚ƒ„†‡ˆ‰‹˜Ÿ";
 
-    /// <summary>Between two readings that both look like words, a language must explain so many words more than any western one.</summary>
+    /// <summary>
+    /// Between two readings that both look like words, a language must explain so many words more than any western one.
+    /// </summary>
     private const int Margin = 3;
 
     private const int ImplausibleAccentRun = 5;
 
     /// <summary>The letters beyond ASCII. Languages whose names often share a list share a line.</summary>
-    private static readonly string[] WesternAlphabets = ["àáâãçèéêëìíîïñòóôùúûüœ", "äåæéëïöøüß", "áæðéíóöúýþ", "äõöüšž"];
+    private static readonly string[] WesternAlphabets =
+        ["àáâãçèéêëìíîïñòóôùúûüœ", "äåæéëïöøüß", "áæðéíóöúýþ", "äõöüšž"];
 
-    private static readonly string[] CentralAlphabets = ["ąćęłńóśźż", "áčďéěíňóřšťúůýž", "áäčďéíľňóôšťúýž", "áéíóöőúüű", "čćđšž", "ăâîşţ"];
+    private static readonly string[] CentralAlphabets =
+        ["ąćęłńóśźż", "áčďéěíňóřšťúůýž", "áäčďéíľňóôšťúýž", "áéíóöőúüű", "čćđšž", "ăâîşţ"];
 
     /// <summary>Of pages that fit equally, the first is chosen.</summary>
     private static readonly (string Page, string[] Alphabets)[] CandidatePages =
@@ -36,9 +42,14 @@ internal static class LatinPages
 
     public static Encoding Western { get; } = Encodings.Find("windows-1252")!;
 
-    /// <summary>Windows-1252, unless a fifth of its words are malformed, or one language of another page explains clearly more of them.</summary>
+    /// <summary>
+    /// Windows-1252, unless a fifth of its words are malformed, or one language of another page explains clearly more
+    /// of them.
+    /// </summary>
     /// <param name="words">Distinct, each with a byte beyond ASCII.</param>
-    /// <param name="hasMacLines">Whether lines end as on the Macintosh. Its page then wins if it explains as many words as Windows-1252.</param>
+    /// <param name="hasMacLines">
+    /// Whether lines end as on the Macintosh. Its page then wins if it explains as many words as Windows-1252.
+    /// </param>
     /// <returns>Null if the words are in no Latin script.</returns>
     public static Encoding? Choose(IReadOnlyList<byte[]> words, bool hasMacLines)
     {
@@ -55,7 +66,8 @@ internal static class LatinPages
         }
 
         // Portuguese has õ only before e. Elsewhere it is Estonian, or the byte of Hungarian ő.
-        var normalizedWords = westernWords.ConvertAll(word => word.Replace("õe", "oe", StringComparison.OrdinalIgnoreCase));
+        var normalizedWords = westernWords.ConvertAll(
+            word => word.Replace("õe", "oe", StringComparison.OrdinalIgnoreCase));
         var best = isMalformed ? null : Western;
         var scoreToBeat = isMalformed ? 0 : CountFittingWords(normalizedWords, WesternAlphabets) + Margin - 1;
         foreach (var (page, alphabets) in CandidatePages)
@@ -94,7 +106,8 @@ internal static class LatinPages
         || alphabet.Contains(character)
         || alphabet.Contains(char.ToLowerInvariant(character)));
 
-    private static bool IsLanguageNeutral(char character) => char.IsAscii(character) || CommonSymbols.Contains(character);
+    private static bool IsLanguageNeutral(char character) =>
+        char.IsAscii(character) || CommonSymbols.Contains(character);
 
     private static bool IsMalformed(string word)
     {
@@ -124,7 +137,9 @@ internal static class LatinPages
         return false;
     }
 
-    /// <summary>Whether a word has a control character, a symbol between letters, or an accented capital behind a small letter.</summary>
+    /// <summary>
+    /// Whether a word has a control character, a symbol between letters, or an accented capital behind a small letter.
+    /// </summary>
     private static bool HasMisplacedCharacter(string word)
     {
         for (var i = 0; i < word.Length; i++)

@@ -3,7 +3,10 @@ using System.Text;
 namespace Milena.TextFiles;
 
 /// <summary>Decodes a whole file that a user has written. A byte order mark is never part of the result.</summary>
-/// <remarks>Notices and errors name a line and the fix. The caller adds the file's name. None quotes the text, which may hold secrets.</remarks>
+/// <remarks>
+/// Notices and errors name a line and the fix. The caller adds the file's name. None quotes the text, which may hold
+/// secrets.
+/// </remarks>
 public static class TextFile
 {
     internal const string Fix = "Save it as UTF-8.";
@@ -14,7 +17,9 @@ public static class TextFile
     internal static readonly DecoderFallback Marking = new DecoderReplacementFallback(Invalid.ToString());
 
     /// <summary>Decodes Unicode, or else the code page that <see cref="EncodingGuess"/> finds.</summary>
-    /// <param name="comments">Their encoding does not matter: nothing is guessed or refused because of them alone.</param>
+    /// <param name="comments">
+    /// Their encoding does not matter: nothing is guessed or refused because of them alone.
+    /// </param>
     /// <param name="tell">Receives the notice if a code page was guessed.</param>
     /// <exception cref="EncodingException">No encoding fits the text.</exception>
     public static string Decode(byte[] file, Comments comments, Action<string> tell)
@@ -35,17 +40,25 @@ public static class TextFile
             throw new EncodingException($"{e.Message} {Fix}", e);
         }
 
-        var notice = guess.Notice ?? throw new EncodingException($"Line {invalidLine} is not valid {guess.Encoding.WebName}. {Fix}");
+        var notice = guess.Notice
+            ?? throw new EncodingException($"Line {invalidLine} is not valid {guess.Encoding.WebName}. {Fix}");
         tell($"{notice}. If that is wrong, save it as UTF-8.");
         var preambleLength = Encodings.FindMarked(file)?.Preamble.Length ?? 0;
         return WithLineFeeds(guess.Encoding.GetString(file.AsSpan(preambleLength)));
     }
 
-    /// <summary>Where all lines end with a carriage return alone, puts line feeds in their place. A comment would else hide the rest.</summary>
+    /// <summary>
+    /// Where all lines end with a carriage return alone, puts line feeds in their place. A comment would else hide the
+    /// rest.
+    /// </summary>
     public static string WithLineFeeds(string text) => text.Contains('\n') ? text : text.Replace('\r', '\n');
 
-    /// <summary>Decodes Unicode, and never guesses: a wrong guess would change a password. Invalid bytes become U+FFFD.</summary>
-    /// <remarks>The file is not refused, because a password that was set with the same replacement logs in with it.</remarks>
+    /// <summary>
+    /// Decodes Unicode, and never guesses: a wrong guess would change a password. Invalid bytes become U+FFFD.
+    /// </summary>
+    /// <remarks>
+    /// The file is not refused, because a password that was set with the same replacement logs in with it.
+    /// </remarks>
     /// <param name="tell">Receives the notice if there are invalid bytes outside of comments.</param>
     public static string DecodeSecrets(ReadOnlySpan<byte> file, Comments? comments, Action<string> tell)
     {
@@ -76,7 +89,9 @@ public static class TextFile
         return text.Replace(Invalid, '\uFFFD');
     }
 
-    /// <summary>Decodes certificates and keys in PEM. Files that were joined may have a byte order mark before each block.</summary>
+    /// <summary>
+    /// Decodes certificates and keys in PEM. Files that were joined may have a byte order mark before each block.
+    /// </summary>
     public static string DecodePem(ReadOnlySpan<byte> file) => DecodeUnicode(file, null, out _).Replace('\uFEFF', '\n');
 
     /// <inheritdoc cref="DecodePem"/>

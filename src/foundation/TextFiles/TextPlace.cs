@@ -17,9 +17,13 @@ public readonly partial record struct TextPlace(int Line, int Column)
     /// <summary>The error of .NET's parser without its own place, which counts from 0.</summary>
     public static string ReasonOf(JsonException error) => error.Message.Split(" LineNumber:")[0];
 
-    /// <summary>Turns an error about a part of a file, which begins at this place, into an error about the file.</summary>
+    /// <summary>
+    /// Turns an error about a part of a file, which begins at this place, into an error about the file.
+    /// </summary>
     /// <param name="file">Null for a text without a name.</param>
-    /// <param name="error">May begin with a place in the part: <c>line 2, column 5: </c>, or ksqlDB's <c>line 2:5: </c>.</param>
+    /// <param name="error">
+    /// May begin with a place in the part: <c>line 2, column 5: </c>, or ksqlDB's <c>line 2:5: </c>.
+    /// </param>
     public string Locate(string? file, string error)
     {
         var name = file is null ? "" : $"{file}, ";

@@ -2,8 +2,12 @@ using System.Text;
 
 namespace Milena.TextFiles;
 
-/// <summary>Reads lines as they arrive, where a text may be too long or too slow to be read whole. It never guesses a code page.</summary>
-/// <remarks>Only lines can be read. A line with invalid bytes throws an <see cref="EncodingException"/>. The stream stays open.</remarks>
+/// <summary>
+/// Reads lines as they arrive, where a text may be too long or too slow to be read whole. It never guesses a code page.
+/// </summary>
+/// <remarks>
+/// Only lines can be read. A line with invalid bytes throws an <see cref="EncodingException"/>. The stream stays open.
+/// </remarks>
 public sealed class UnicodeLines : TextReader
 {
     private readonly StreamReader _reader;
@@ -24,7 +28,8 @@ public sealed class UnicodeLines : TextReader
             usual = Encodings.FindWide(head[..count]) ?? usual;
         }
 
-        _reader = new StreamReader(stream, Encodings.WithFallback(usual ?? Encoding.UTF8, TextFile.Marking), leaveOpen: true);
+        _reader = new StreamReader(
+            stream, Encodings.WithFallback(usual ?? Encoding.UTF8, TextFile.Marking), leaveOpen: true);
     }
 
     /// <summary>The number of the line that was read last, from 1.</summary>
@@ -34,7 +39,8 @@ public sealed class UnicodeLines : TextReader
     public override string? ReadLine() => CountAndValidateLine(_reader.ReadLine());
 
     /// <inheritdoc/>
-    public override async Task<string?> ReadLineAsync() => await ReadLineAsync(CancellationToken.None).ConfigureAwait(false);
+    public override async Task<string?> ReadLineAsync() =>
+        await ReadLineAsync(CancellationToken.None).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public override async ValueTask<string?> ReadLineAsync(CancellationToken cancellationToken) =>

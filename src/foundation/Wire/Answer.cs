@@ -4,8 +4,8 @@ namespace Milena.Wire;
 
 /// <summary>A broker's response, and the buffer that its byte fields point into.</summary>
 /// <remarks>
-/// Disposing returns the buffer to the pool, which saves an allocation; byte fields must not be read afterwards. Otherwise the
-/// buffer is garbage-collected.
+/// Disposing returns the buffer to the pool, which saves an allocation; byte fields must not be read afterwards.
+/// Otherwise the buffer is garbage-collected.
 /// </remarks>
 public readonly struct Answer<T>(T message, byte[]? buffer = null) : IDisposable, IEquatable<Answer<T>>
 {

@@ -7,7 +7,10 @@ namespace Milena.Wire;
 /// <summary>The newest version of each API that a broker and this program both know.</summary>
 public sealed class BrokerVersions
 {
-    /// <summary>The version of ApiVersions that a client sends first. Older brokers refuse it with a response that the client can read.</summary>
+    /// <summary>
+    /// The version of ApiVersions that a client sends first. Older brokers refuse it with a response that the client
+    /// can read.
+    /// </summary>
     public const short RequestVersion = 3;
 
     /// <summary>Another name for <see cref="RequestVersion"/>, for programs written against 0.3.0.</summary>
@@ -19,7 +22,9 @@ public sealed class BrokerVersions
 
     private readonly Dictionary<ApiKey, short> _versions = [];
 
-    /// <summary>Chooses the versions from a broker's response to ApiVersions. An API without a common version is left out.</summary>
+    /// <summary>
+    /// Chooses the versions from a broker's response to ApiVersions. An API without a common version is left out.
+    /// </summary>
     public BrokerVersions(IEnumerable<ApiVersionsResponse.ApiVersion> served)
     {
         foreach (var api in served)
@@ -39,7 +44,11 @@ public sealed class BrokerVersions
 
     /// <summary>The first request that a client sends to a broker.</summary>
     public static ApiVersionsRequest Request() =>
-        new() { ClientSoftwareName = SoftwareName, ClientSoftwareVersion = typeof(BrokerVersions).Assembly.GetName().Version!.ToString(3) };
+        new()
+        {
+            ClientSoftwareName = SoftwareName,
+            ClientSoftwareVersion = typeof(BrokerVersions).Assembly.GetName().Version!.ToString(3),
+        };
 
     /// <summary>Another name for <see cref="Request"/>, for programs written against 0.3.0.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -52,7 +61,8 @@ public sealed class BrokerVersions
     {
         if (answer.ErrorCode != ErrorCode.None)
         {
-            throw new IOException($"The broker responds with {answer.ErrorCode} to ApiVersions version {RequestVersion}.");
+            throw new IOException(
+                $"The broker responds with {answer.ErrorCode} to ApiVersions version {RequestVersion}.");
         }
 
         return new BrokerVersions(answer.ApiKeys);

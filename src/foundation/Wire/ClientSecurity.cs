@@ -1,6 +1,9 @@
 namespace Milena.Wire;
 
-/// <summary>Applies <see cref="SecurityOptions"/> to the connections of one client. Its certificates are read once for all of them.</summary>
+/// <summary>
+/// Applies <see cref="SecurityOptions"/> to the connections of one client. Its certificates are read once for all of
+/// them.
+/// </summary>
 public sealed class ClientSecurity
 {
     private readonly SecurityOptions _options;
@@ -40,8 +43,8 @@ public sealed class ClientSecurity
     public bool SpeaksForOthers => _options.Sasl is { Token: null };
 
     /// <summary>
-    /// The same login on behalf of another principal (<see cref="SaslOptions.ActAs"/>). A login by token or certificate cannot do
-    /// that and is returned unchanged.
+    /// The same login on behalf of another principal (<see cref="SaslOptions.ActAs"/>). A login by token or certificate
+    /// cannot do that and is returned unchanged.
     /// </summary>
     public ClientSecurity As(string principal)
     {

@@ -12,7 +12,8 @@ public static class Frames
     public const int MaxBytes = int.MaxValue - 64;
 
     /// <summary>A whole request, its length in front.</summary>
-    public static MessageBuffer Encode(ApiKey key, short version, int correlationId, string? clientId, IRequestMessage request)
+    public static MessageBuffer Encode(
+        ApiKey key, short version, int correlationId, string? clientId, IRequestMessage request)
     {
         var buffer = new MessageBuffer();
         try
@@ -29,7 +30,8 @@ public static class Frames
             };
             header.Write(ref writer, ApiCatalog.RequestHeaderVersion((short)key, version));
             request.Write(ref writer, version);
-            BinaryPrimitives.WriteInt32BigEndian(MemoryMarshal.AsMemory(buffer.Written).Span, buffer.Written.Length - sizeof(int));
+            BinaryPrimitives.WriteInt32BigEndian(
+                MemoryMarshal.AsMemory(buffer.Written).Span, buffer.Written.Length - sizeof(int));
             return buffer;
         }
         catch
@@ -56,7 +58,11 @@ public static class Frames
     /// <inheritdoc cref="Decode"/>
     /// <returns>False if the frame is not a valid response to that request.</returns>
     public static bool TryDecode(
-        ApiKey key, short version, int correlationId, ReadOnlyMemory<byte> frame, [NotNullWhen(true)] out IResponseMessage? response)
+        ApiKey key,
+        short version,
+        int correlationId,
+        ReadOnlyMemory<byte> frame,
+        [NotNullWhen(true)] out IResponseMessage? response)
     {
         response = null;
         var reader = new ProtocolReader(frame);

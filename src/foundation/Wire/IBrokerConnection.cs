@@ -5,19 +5,26 @@ namespace Milena.Wire;
 /// <summary>A transport to the brokers of a cluster: TCP, Akka remoting, or calls within the process.</summary>
 public interface ITransport : IAsyncDisposable
 {
-    /// <summary>Whether a slow request, such as a fetch that waits for records, delays the responses to later requests of its connection.</summary>
+    /// <summary>
+    /// Whether a slow request, such as a fetch that waits for records, delays the responses to later requests of its
+    /// connection.
+    /// </summary>
     bool RespondsInOrder { get; }
 
     /// <summary>Opens a connection to a broker.</summary>
-    /// <exception cref="IOException">Nothing listens there, or it is no broker that this transport can talk to.</exception>
+    /// <exception cref="IOException">
+    /// Nothing listens there, or it is no broker that this transport can talk to.
+    /// </exception>
     /// <exception cref="TimeoutException">No response came in time.</exception>
-    Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation);
+    Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation);
 }
 
 /// <summary>A client's connection to one broker. Any number of requests may be under way.</summary>
 /// <remarks>
-/// Produce requests take effect in the order in which they are sent, and so do offset commits. Other requests do so only with
-/// <see cref="ITransport.RespondsInOrder"/>; without it, a caller that depends on an earlier request must wait for its response. Thread-safe.
+/// Produce requests take effect in the order in which they are sent, and so do offset commits. Other requests do so
+/// only with <see cref="ITransport.RespondsInOrder"/>; without it, a caller that depends on an earlier request must
+/// wait for its response. Thread-safe.
 /// </remarks>
 public interface IBrokerConnection : IAsyncDisposable
 {
@@ -30,8 +37,8 @@ public interface IBrokerConnection : IAsyncDisposable
 
     /// <summary>Sends a request and waits for its response.</summary>
     /// <remarks>
-    /// After any of these exceptions except the first, the broker may have handled the request or may still handle it. The buffers of the request's
-    /// byte fields must then never be changed or reused.
+    /// After any of these exceptions except the first, the broker may have handled the request or may still handle it.
+    /// The buffers of the request's byte fields must then never be changed or reused.
     /// </remarks>
     /// <exception cref="NotSupportedException">The broker and this program have no version in common.</exception>
     /// <exception cref="IOException">The connection is lost.</exception>

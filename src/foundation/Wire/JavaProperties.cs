@@ -12,9 +12,12 @@ public static partial class JavaProperties
     /// <summary>Reads the text of a properties file.</summary>
     /// <returns>Each key with its value, in the order of the text; a key that stands twice comes twice.</returns>
     /// <exception cref="FormatException">An escape is not valid; the message names the line.</exception>
-    public static IEnumerable<KeyValuePair<string, string>> Parse(string text) => ReadLogicalLines(text).Select(line => ParseProperty(line.Text, line.Number));
+    public static IEnumerable<KeyValuePair<string, string>> Parse(string text) =>
+        ReadLogicalLines(text).Select(line => ParseProperty(line.Text, line.Number));
 
-    /// <summary>The lines that are neither comments nor empty. A line that ends in a backslash is joined with the next.</summary>
+    /// <summary>
+    /// The lines that are neither comments nor empty. A line that ends in a backslash is joined with the next.
+    /// </summary>
     private static IEnumerable<(string Text, int Number)> ReadLogicalLines(string text)
     {
         var reader = new StringReader(text);
@@ -51,7 +54,10 @@ public static partial class JavaProperties
         }
     }
 
-    /// <summary>A key ends at the first '=', ':' or blank that is not escaped; blanks around the separator belong to neither side.</summary>
+    /// <summary>
+    /// A key ends at the first '=', ':' or blank that is not escaped; blanks around the separator belong to neither
+    /// side.
+    /// </summary>
     private static KeyValuePair<string, string> ParseProperty(string line, int lineNumber)
     {
         var end = 0;
@@ -70,15 +76,16 @@ public static partial class JavaProperties
         return new(Unescape(line[..end], lineNumber), Unescape(value, lineNumber));
     }
 
-    private static string Unescape(string text, int number) => Escape().Replace(text, match => match.Groups["letter"].Value switch
-    {
-        "t" => "\t",
-        "n" => "\n",
-        "r" => "\r",
-        "f" => "\f",
-        "u" => DecodeUnicodeEscape(match.Groups["code"], number),
-        var other => other,
-    });
+    private static string Unescape(string text, int number) =>
+        Escape().Replace(text, match => match.Groups["letter"].Value switch
+        {
+            "t" => "\t",
+            "n" => "\n",
+            "r" => "\r",
+            "f" => "\f",
+            "u" => DecodeUnicodeEscape(match.Groups["code"], number),
+            var other => other,
+        });
 
     private static string DecodeUnicodeEscape(Group code, int lineNumber)
     {

@@ -12,9 +12,11 @@ public interface ICarrier : ITransport
     bool ITransport.RespondsInOrder => AnswersInOrder;
 
     /// <inheritdoc cref="ITransport.ConnectAsync"/>
-    new Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation);
+    new Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation);
 
-    Task<IBrokerConnection> ITransport.ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    Task<IBrokerConnection> ITransport.ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         ConnectAsync(host, port, clientId, timeout, cancellation);
 }
 
@@ -34,7 +36,8 @@ public sealed class TcpCarrier : ICarrier
     public bool AnswersInOrder => _transport.RespondsInOrder;
 
     /// <inheritdoc/>
-    public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         _transport.ConnectAsync(host, port, clientId, timeout, cancellation);
 
     /// <inheritdoc/>

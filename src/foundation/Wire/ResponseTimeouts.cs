@@ -2,8 +2,14 @@ using Milena.Protocol;
 
 namespace Milena.Wire;
 
-/// <summary>Times the requests of one connection. A timeout counts only from the end of a pause that the broker has announced (KIP-219).</summary>
-/// <remarks>Otherwise a throttled client would take the broker for lost, and send its records again on a new connection. Thread-safe.</remarks>
+/// <summary>
+/// Times the requests of one connection. A timeout counts only from the end of a pause that the broker has announced
+/// (KIP-219).
+/// </summary>
+/// <remarks>
+/// Otherwise a throttled client would take the broker for lost, and send its records again on a new connection.
+/// Thread-safe.
+/// </remarks>
 internal sealed class ResponseTimeouts(TimeProvider time)
 {
     private readonly Lock _gate = new();

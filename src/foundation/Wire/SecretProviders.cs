@@ -7,7 +7,9 @@ namespace Milena.Wire;
 /// Kafka's <c>config.providers</c>, which put secrets into settings: <c>${file:/etc/shop.properties:password}</c>,
 /// <c>${directory:/run/secrets:password}</c>, <c>${env:PASSWORD}</c>.
 /// </summary>
-/// <remarks>A provider works only if <c>config.providers</c> names it. No message of this class has a secret in it.</remarks>
+/// <remarks>
+/// A provider works only if <c>config.providers</c> names it. No message of this class has a secret in it.
+/// </remarks>
 public sealed partial class SecretProviders
 {
     /// <summary>The setting that names the providers, and the beginning of the names of their own settings.</summary>
@@ -21,14 +23,17 @@ public sealed partial class SecretProviders
     /// <summary>Sets up the providers that the settings name. Nothing is read yet.</summary>
     /// <param name="setting">The value of a setting by Kafka's name; null where it is not set.</param>
     /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
-    /// <exception cref="FormatException">A provider's class is missing or unknown, or its parameter is malformed.</exception>
+    /// <exception cref="FormatException">
+    /// A provider's class is missing or unknown, or its parameter is malformed.
+    /// </exception>
     public SecretProviders(Func<string, string?> setting, Action<string> warn)
     {
         _warn = warn;
         foreach (var name in SplitList(setting(Setting)))
         {
             var prefix = $"{Setting}.{name}";
-            var type = setting($"{prefix}.class") ?? throw new FormatException($"{Setting} names {name}, and {prefix}.class is missing.");
+            var type = setting($"{prefix}.class")
+                ?? throw new FormatException($"{Setting} names {name}, and {prefix}.class is missing.");
             _byName[name] = type[(type.LastIndexOf('.') + 1)..] switch
             {
                 "FileConfigProvider" => RestrictToAllowedPaths($"{prefix}.param.allowed.paths", setting, ReadProperty),
@@ -43,17 +48,25 @@ public sealed partial class SecretProviders
     /// <summary>Gives the value of a variable; by default of one of this process.</summary>
     public Func<string, string?> Variable { get; init; } = Environment.GetEnvironmentVariable;
 
-    /// <summary>Whether a backslash in a properties file is a character of the secret. Otherwise it escapes, as in Java.</summary>
+    /// <summary>
+    /// Whether a backslash in a properties file is a character of the secret. Otherwise it escapes, as in Java.
+    /// </summary>
     public bool KeepsBackslashes { get; init; }
 
-    /// <summary>The value with the secrets that it refers to. References to unknown providers stay as they are.</summary>
+    /// <summary>
+    /// The value with the secrets that it refers to. References to unknown providers stay as they are.
+    /// </summary>
     /// <exception cref="FormatException">A secret is missing, is not allowed, or cannot be read.</exception>
     public string Resolve(string value) =>
-        _byName.Count > 0 && value.Contains("${", StringComparison.Ordinal) ? Reference().Replace(value, ResolveReference) : value;
+        _byName.Count > 0 && value.Contains("${", StringComparison.Ordinal)
+            ? Reference().Replace(value, ResolveReference)
+            : value;
 
-    private static string[] SplitList(string? list) => (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitList(string? list) =>
+        (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    private static Func<string, string, string?> RestrictToAllowedPaths(string name, Func<string, string?> setting, Func<string, string, string?> read)
+    private static Func<string, string, string?> RestrictToAllowedPaths(
+        string name, Func<string, string?> setting, Func<string, string, string?> read)
     {
         var allowedFolders = SplitList(setting(name)).Select(AsFolder).ToList();
         return (path, key) =>
@@ -73,7 +86,8 @@ public sealed partial class SecretProviders
             return read(path, key);
         };
 
-        static string AsFolder(string path) => Path.GetFullPath(path).TrimEnd(Path.DirectorySeparatorChar) + Path.DirectorySeparatorChar;
+        static string AsFolder(string path) =>
+            Path.GetFullPath(path).TrimEnd(Path.DirectorySeparatorChar) + Path.DirectorySeparatorChar;
     }
 
     private Func<string, string, string?> CreateEnvironmentProvider(string name, Func<string, string?> setting)

@@ -13,18 +13,25 @@ public sealed record SecurityOptions
     /// <summary>Encrypts connections; null for plain ones.</summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>Logs in with a password or a token; null for no login, or for a login by the certificate in <see cref="Tls"/>.</summary>
+    /// <summary>
+    /// Logs in with a password or a token; null for no login, or for a login by the certificate in <see cref="Tls"/>.
+    /// </summary>
     public SaslOptions? Sasl { get; init; }
 
-    /// <summary>Reads Kafka's settings: <c>security.protocol</c>, and those that it needs of <c>ssl.…</c> and <c>sasl.…</c>.</summary>
+    /// <summary>
+    /// Reads Kafka's settings: <c>security.protocol</c>, and those that it needs of <c>ssl.…</c> and <c>sasl.…</c>.
+    /// </summary>
     /// <param name="setting">The value of a setting by its name; null where it is not set.</param>
-    /// <exception cref="FormatException">A value is missing, or not understood; the message names its setting.</exception>
+    /// <exception cref="FormatException">
+    /// A value is missing, or not understood; the message names its setting.
+    /// </exception>
     public static SecurityOptions From(Func<string, string?> setting)
     {
         var protocol = setting("security.protocol")?.ToUpperInvariant() ?? "PLAINTEXT";
         if (protocol is not ("PLAINTEXT" or "SSL" or "SASL_PLAINTEXT" or "SASL_SSL"))
         {
-            throw new FormatException($"security.protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, not '{protocol}'.");
+            throw new FormatException(
+                $"security.protocol is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, not '{protocol}'.");
         }
 
         var tls = protocol.EndsWith("SSL", StringComparison.Ordinal) ? TlsOptions.From(setting) : null;
@@ -33,7 +40,9 @@ public sealed record SecurityOptions
     }
 
     /// <summary>Reads a <c>.properties</c> file of a Kafka client.</summary>
-    /// <exception cref="FormatException">A value is missing, or not understood; the message names its setting.</exception>
+    /// <exception cref="FormatException">
+    /// A value is missing, or not understood; the message names its setting.
+    /// </exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static SecurityOptions Read(string file)
     {

@@ -13,14 +13,17 @@ public sealed class TcpTransport : ITransport
     {
     }
 
-    /// <summary>Uses a <see cref="ClientSecurity"/> that several transports can share, so that certificates are read once.</summary>
+    /// <summary>
+    /// Uses a <see cref="ClientSecurity"/> that several transports can share, so that certificates are read once.
+    /// </summary>
     public TcpTransport(ClientSecurity? security) => _security = security;
 
     /// <inheritdoc/>
     public bool RespondsInOrder => true;
 
     /// <inheritdoc/>
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         await WireConnection.ConnectAsync(host, port, clientId, timeout, cancellation, _security).ConfigureAwait(false);
 
     /// <summary>Does nothing: each connection is closed by its owner.</summary>

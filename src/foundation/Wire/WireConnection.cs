@@ -5,8 +5,14 @@ using Milena.Protocol;
 
 namespace Milena.Wire;
 
-/// <summary>A client's connection to one broker over TCP. Any number of requests may be under way; a broker serves them in their order.</summary>
-/// <remarks>Any failure or timeout closes the connection for all requests: responses come in order, so no request can be abandoned alone.</remarks>
+/// <summary>
+/// A client's connection to one broker over TCP. Any number of requests may be under way; a broker serves them in their
+/// order.
+/// </summary>
+/// <remarks>
+/// Any failure or timeout closes the connection for all requests: responses come in order, so no request can be
+/// abandoned alone.
+/// </remarks>
 public sealed class WireConnection : IBrokerConnection
 {
     private const int ReceiveBytes = 64 * 1024;
@@ -48,10 +54,17 @@ public sealed class WireConnection : IBrokerConnection
 
     /// <summary>Connects to a broker, learns its versions, and logs in if there is a login.</summary>
     /// <param name="security">Null for a plain connection without a login.</param>
-    /// <exception cref="IOException">Nothing listens there, it is no Kafka-compatible broker, or the two sides do not accept each other.</exception>
+    /// <exception cref="IOException">
+    /// Nothing listens there, it is no Kafka-compatible broker, or the two sides do not accept each other.
+    /// </exception>
     /// <exception cref="TimeoutException">No response came in time.</exception>
     public static async Task<WireConnection> ConnectAsync(
-        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation, ClientSecurity? security = null)
+        string host,
+        int port,
+        string? clientId,
+        TimeSpan timeout,
+        CancellationToken cancellation,
+        ClientSecurity? security = null)
     {
         var socket = SocketOptions.CreateWithoutDelay();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -80,7 +93,9 @@ public sealed class WireConnection : IBrokerConnection
             await connection.HandshakeAsync(timeout, cancellation).ConfigureAwait(false);
             if (security is { LogsIn: true })
             {
-                await connection.LockAndLogInAsync(deadline.Token).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+                await connection.LockAndLogInAsync(deadline.Token)
+                    .WaitAsync(timeout, cancellation)
+                    .ConfigureAwait(false);
             }
 
             return connection;
@@ -93,8 +108,10 @@ public sealed class WireConnection : IBrokerConnection
     }
 
     /// <inheritdoc/>
-    public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
-        where T : IResponseMessage => await AskAsync<T>(key, VersionOf(key), request, timeout, cancellation).ConfigureAwait(false);
+    public async Task<Answer<T>> AskAsync<T>(
+        ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        where T : IResponseMessage =>
+            await AskAsync<T>(key, VersionOf(key), request, timeout, cancellation).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public async Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
@@ -119,7 +136,12 @@ public sealed class WireConnection : IBrokerConnection
     }
 
     private static async Task<Stream> OpenStreamAsync(
-        Socket socket, string host, int port, TimeSpan timeout, ClientSecurity? security, CancellationToken cancellation,
+        Socket socket,
+        string host,
+        int port,
+        TimeSpan timeout,
+        ClientSecurity? security,
+        CancellationToken cancellation,
         CancellationToken deadline)
     {
         var plain = new NetworkStream(socket, ownsSocket: true);
@@ -133,14 +155,19 @@ public sealed class WireConnection : IBrokerConnection
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
-            throw new TimeoutException($"{host}:{port} did not set up TLS within {timeout}: it may have none there.", e);
+            throw new TimeoutException(
+                $"{host}:{port} did not set up TLS within {timeout}: it may have none there.", e);
         }
     }
 
     private async Task HandshakeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         using var response = await AskAsync<ApiVersionsResponse>(
-            ApiKey.ApiVersions, BrokerVersions.RequestVersion, BrokerVersions.Request(), timeout, cancellation).ConfigureAwait(false);
+            ApiKey.ApiVersions,
+            BrokerVersions.RequestVersion,
+            BrokerVersions.Request(),
+            timeout,
+            cancellation).ConfigureAwait(false);
         Versions = BrokerVersions.Of(response.Message);
     }
 
@@ -176,7 +203,8 @@ public sealed class WireConnection : IBrokerConnection
     }
 
     /// <summary>Asks in a version of the caller's choice, which the broker must serve.</summary>
-    public async Task<Answer<T>> AskAsync<T>(ApiKey key, short version, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<Answer<T>> AskAsync<T>(
+        ApiKey key, short version, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage
     {
         var pending = new Pending(Interlocked.Increment(ref _correlationId));
@@ -215,7 +243,8 @@ public sealed class WireConnection : IBrokerConnection
         return await pending.Task.ConfigureAwait(false);
     }
 
-    private async Task SendAsync(ApiKey key, short version, IRequestMessage request, Pending? pending, CancellationToken cancellation)
+    private async Task SendAsync(
+        ApiKey key, short version, IRequestMessage request, Pending? pending, CancellationToken cancellation)
     {
         using var frame = Frames.Encode(key, version, pending?.CorrelationId ?? 0, _clientId, request);
         await _sendLock.WaitAsync(cancellation).ConfigureAwait(false);
@@ -289,7 +318,9 @@ public sealed class WireConnection : IBrokerConnection
         }
     }
 
-    /// <summary>Reads a frame into its own array, which grows with the received bytes and not with the announced size.</summary>
+    /// <summary>
+    /// Reads a frame into its own array, which grows with the received bytes and not with the announced size.
+    /// </summary>
     private async Task<byte[]> ReadFrameAsync(ReadOnlyMemory<byte> beginning, int length)
     {
         var frame = BytePool.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
@@ -304,7 +335,8 @@ public sealed class WireConnection : IBrokerConnection
                 frame = larger;
             }
 
-            filled += await ReadSomeAsync(frame.AsMemory(filled, Math.Min(frame.Length, length) - filled)).ConfigureAwait(false);
+            filled += await ReadSomeAsync(frame.AsMemory(filled, Math.Min(frame.Length, length) - filled))
+                .ConfigureAwait(false);
         }
 
         return frame;
@@ -321,7 +353,9 @@ public sealed class WireConnection : IBrokerConnection
         return read;
     }
 
-    /// <summary>Guesses the reason: a broker that expects TLS or a login closes the connection without an error message.</summary>
+    /// <summary>
+    /// Guesses the reason: a broker that expects TLS or a login closes the connection without an error message.
+    /// </summary>
     private string GuessCloseReason()
     {
         lock (_pending)
@@ -391,7 +425,8 @@ public sealed class WireConnection : IBrokerConnection
             }
             else
             {
-                request.SetException(new IOException($"The connection to the broker is lost: {reason.Message}", reason));
+                request.SetException(
+                    new IOException($"The connection to the broker is lost: {reason.Message}", reason));
             }
         }
 

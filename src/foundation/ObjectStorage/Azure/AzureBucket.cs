@@ -40,7 +40,8 @@ public sealed class AzureBucket : Bucket
         {
             _http.Dispose();
             // The library's message may show a part of the secret.
-            throw new StoreException("The connection string is not one of an Azure storage account.", isTemporary: false, null);
+            throw new StoreException(
+                "The connection string is not one of an Azure storage account.", isTemporary: false, null);
         }
 
         var account = _container.Uri.GetLeftPart(UriPartial.Path);
@@ -49,9 +50,11 @@ public sealed class AzureBucket : Bucket
 
     public override string Where { get; }
 
-    private protected override string Root => $"abfss://{_settings.Bucket}@{_settings.Account ?? _container.AccountName}.dfs.core.windows.net";
+    private protected override string Root =>
+        $"abfss://{_settings.Bucket}@{_settings.Account ?? _container.AccountName}.dfs.core.windows.net";
 
-    internal override Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
+    internal override Task PutWholeAsync(
+        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
     {
         var options = new BlobUploadOptions
         {
@@ -62,13 +65,17 @@ public sealed class AzureBucket : Bucket
                 _ => new BlobRequestConditions { IfMatch = new ETag(condition.Tag) },
             },
         };
-        return RequestAsync(stop => _container.GetBlockBlobClient(key).UploadAsync(OpenStream(bytes), options, stop), bytes.Count, cancellation);
+        return RequestAsync(
+            stop => _container.GetBlockBlobClient(key).UploadAsync(OpenStream(bytes), options, stop),
+            bytes.Count,
+            cancellation);
     }
 
     internal override Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation) =>
         Task.FromResult<IPartWriter>(new Blocks(this, _container.GetBlockBlobClient(key)));
 
-    private protected override async Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation)
+    private protected override async Task<Download> GetAsync(
+        string key, (long First, long Last)? range, CancellationToken cancellation)
     {
         var options = new BlobDownloadOptions();
         if (range is { } bounds)
@@ -76,7 +83,8 @@ public sealed class AzureBucket : Bucket
             options.Range = new HttpRange(bounds.First, bounds.Last - bounds.First + 1);
         }
 
-        var response = await RequestAsync(stop => _container.GetBlobClient(key).DownloadStreamingAsync(options, stop), 0, cancellation)
+        var response = await RequestAsync(
+            stop => _container.GetBlobClient(key).DownloadStreamingAsync(options, stop), 0, cancellation)
             .ConfigureAwait(false);
         var result = response.Value;
         return new Download(result.Content, result.Details.ContentLength, result.Details.ETag.ToString("H"), result);
@@ -94,7 +102,10 @@ public sealed class AzureBucket : Bucket
         cancellation);
 
     private protected override Task RemoveAsync(string key, CancellationToken cancellation) => RequestAsync(
-        stop => _container.GetBlobClient(key).DeleteAsync(DeleteSnapshotsOption.IncludeSnapshots, cancellationToken: stop), 0, cancellation);
+        stop => _container.GetBlobClient(key)
+            .DeleteAsync(DeleteSnapshotsOption.IncludeSnapshots, cancellationToken: stop),
+        0,
+        cancellation);
 
     private protected override void Close() => _http.Dispose();
 
@@ -102,7 +113,8 @@ public sealed class AzureBucket : Bucket
     {
         // The library gives the errors of all tries. The last one counts.
         AggregateException all => Explain(all.InnerExceptions[^1]),
-        RequestFailedException { ErrorCode: "BlobNotFound" } => new FileNotFoundException($"An object is missing in {Where}.", error),
+        RequestFailedException { ErrorCode: "BlobNotFound" } =>
+            new FileNotFoundException($"An object is missing in {Where}.", error),
         RequestFailedException { Status: not 0 } response => CreateRejection(response),
         RequestFailedException => StoreException.Unreachable(Where, error.InnerException ?? error),
         AuthenticationFailedException => new StoreException(
@@ -131,7 +143,8 @@ public sealed class AzureBucket : Bucket
 
     private static string GetFirstLine(Exception error) => error.Message.Split('\n', 2)[0].Trim();
 
-    private static MemoryStream OpenStream(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+    private static MemoryStream OpenStream(ArraySegment<byte> bytes) =>
+        new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
 
     private BlobContainerClient CreateContainerClient()
     {
@@ -159,19 +172,22 @@ public sealed class AzureBucket : Bucket
         return new BlobContainerClient(url, new DefaultAzureCredential(), options);
     }
 
-    private Task<T> RequestAsync<T>(Func<CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation) =>
+    private Task<T> RequestAsync<T>(
+        Func<CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation) =>
         Deadline.WithinAsync(request, _settings.RequestTimeout, bytes, Where, Explain, cancellation);
 
-    private (bool IsTemporary, string Advice) ClassifyError(RequestFailedException response) => (response.ErrorCode, response.Status) switch
-    {
-        ("ContainerNotFound", _) => (false, $" Create it, or change {_names.Bucket}."),
-        ("ServerBusy", _) or (_, 429) => (true, " The store is overloaded."),
-        // Another writer has completed the same object, which discards all other blocks.
-        ("InvalidBlockList", _) or (_, 408 or (>= 500 and not 501)) => (true, ""),
-        ("Md5Mismatch", _) => (true, " The bytes were damaged on their way."),
-        (_, 401 or 403) => (false, $" Check the credentials ({_names.Credentials}), and that they have the role Storage Blob Data Contributor."),
-        _ => (false, ""),
-    };
+    private (bool IsTemporary, string Advice) ClassifyError(RequestFailedException response) =>
+        (response.ErrorCode, response.Status) switch
+        {
+            ("ContainerNotFound", _) => (false, $" Create it, or change {_names.Bucket}."),
+            ("ServerBusy", _) or (_, 429) => (true, " The store is overloaded."),
+            // Another writer has completed the same object, which discards all other blocks.
+            ("InvalidBlockList", _) or (_, 408 or (>= 500 and not 501)) => (true, ""),
+            ("Md5Mismatch", _) => (true, " The bytes were damaged on their way."),
+            (_, 401 or 403) => (false,
+                $" Check the credentials ({_names.Credentials}), and that they have the role Storage Blob Data Contributor."),
+            _ => (false, ""),
+        };
 
     private sealed class Blocks(AzureBucket bucket, BlockBlobClient blob) : IPartWriter
     {
@@ -181,7 +197,8 @@ public sealed class AzureBucket : Bucket
         {
             // A random id keeps the blocks of two writers of one object apart.
             var id = Convert.ToBase64String(Guid.NewGuid().ToByteArray());
-            await bucket.RequestAsync(stop => blob.StageBlockAsync(id, OpenStream(part), new BlockBlobStageBlockOptions(), stop), part.Count,
+            await bucket.RequestAsync(
+                stop => blob.StageBlockAsync(id, OpenStream(part), new BlockBlobStageBlockOptions(), stop), part.Count,
                 cancellation)
                 .ConfigureAwait(false);
             _ids.Add(id);
@@ -190,11 +207,14 @@ public sealed class AzureBucket : Bucket
         public async Task CompleteAsync(ArraySegment<byte> last, CancellationToken cancellation)
         {
             await AddAsync(last, cancellation).ConfigureAwait(false);
-            await bucket.RequestAsync(stop => blob.CommitBlockListAsync(_ids, new CommitBlockListOptions(), stop), 0, cancellation)
+            await bucket.RequestAsync(
+                stop => blob.CommitBlockListAsync(_ids, new CommitBlockListOptions(), stop), 0, cancellation)
                 .ConfigureAwait(false);
         }
 
-        /// <summary>Azure has no request for it. It discards the blocks when the object is written again, or after a week.</summary>
+        /// <summary>
+        /// Azure has no request for it. It discards the blocks when the object is written again, or after a week.
+        /// </summary>
         public Task AbortAsync(CancellationToken cancellation) => Task.CompletedTask;
     }
 }

@@ -1,13 +1,17 @@
 namespace Milena.ObjectStorage;
 
 /// <summary>The location of a container of Azure Blob Storage, and how to access it.</summary>
-/// <remarks><see cref="BucketSettings.Url"/> is that of the account, such as <c>http://127.0.0.1:10000/devstoreaccount1</c>.</remarks>
+/// <remarks>
+/// <see cref="BucketSettings.Url"/> is that of the account, such as <c>http://127.0.0.1:10000/devstoreaccount1</c>.
+/// </remarks>
 public sealed record AzureSettings : BucketSettings
 {
     /// <summary>The name of the storage account.</summary>
     public string? Account { get; init; }
 
-    /// <summary>The account's key, in Base64. Without any credentials, they are looked for where Azure's tools do.</summary>
+    /// <summary>
+    /// The account's key, in Base64. Without any credentials, they are looked for where Azure's tools do.
+    /// </summary>
     public string? Key { get; init; }
 
     /// <summary>A shared access signature, in place of the key.</summary>
@@ -54,12 +58,15 @@ public sealed record AzureSettings : BucketSettings
         return null;
     }
 
-    private static bool IsContainerName(string name) => name.Length is >= 3 and <= 63 && name.All(letter => IsLowerOrDigit(letter) || letter == '-');
+    private static bool IsContainerName(string name) =>
+        name.Length is >= 3 and <= 63 && name.All(letter => IsLowerOrDigit(letter) || letter == '-');
 
     private static bool IsLowerOrDigit(char letter) => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter);
 }
 
-/// <summary>The names under which users set the <see cref="AzureSettings"/>, for error messages that say what to do.</summary>
+/// <summary>
+/// The names under which users set the <see cref="AzureSettings"/>, for error messages that say what to do.
+/// </summary>
 public sealed record AzureSettingNames(string Bucket, string Account, string Key, string SasToken)
 {
     /// <summary>A half sentence that says how to give credentials.</summary>

@@ -27,7 +27,8 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
     private string UploadsUrl => $"{_server}/upload/storage/v1/b/{Uri.EscapeDataString(_bucket)}/o";
 
-    internal override async Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
+    internal override async Task PutWholeAsync(
+        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
     {
         var url = $"{UploadsUrl}?uploadType=multipart";
         if (condition is not null)
@@ -38,7 +39,10 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
         var metadata = new JsonObject { ["name"] = key, ["md5Hash"] = Convert.ToBase64String(MD5.HashData(bytes)) };
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Post, url) { Content = new MultipartContent("related") { CreateContent(metadata), CreateContent(bytes) } },
+            () => new HttpRequestMessage(HttpMethod.Post, url)
+            {
+                Content = new MultipartContent("related") { CreateContent(metadata), CreateContent(bytes) },
+            },
             bytes.Count,
             cancellation).ConfigureAwait(false);
     }
@@ -47,7 +51,12 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     {
         var metadata = new JsonObject { ["name"] = key, ["contentType"] = BytesType };
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Post, $"{UploadsUrl}?uploadType=resumable") { Content = CreateContent(metadata) }, 0, cancellation)
+            () => new HttpRequestMessage(HttpMethod.Post, $"{UploadsUrl}?uploadType=resumable")
+            {
+                Content = CreateContent(metadata),
+            },
+            0,
+            cancellation)
             .ConfigureAwait(false);
         // Use only the query, which identifies the upload, so that the token is sent only to the configured server.
         if (response.Headers.Location is not { IsAbsoluteUri: true } session)
@@ -60,7 +69,8 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
     private protected override int FitPart(int bytes) => bytes / PartUnit * PartUnit;
 
-    private protected override async Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation)
+    private protected override async Task<Download> GetAsync(
+        string key, (long First, long Last)? range, CancellationToken cancellation)
     {
         var response = await _store.RequestAsync(
             () => new HttpRequestMessage(HttpMethod.Get, $"{ObjectsUrl}/{Uri.EscapeDataString(key)}?alt=media")
@@ -75,7 +85,8 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             || (response.Content.Headers.ContentRange?.From ?? 0) != (range?.First ?? 0))
         {
             response.Dispose();
-            throw CreateProtocolError($"gives the object {key} without its generation, or other bytes than those asked for");
+            throw CreateProtocolError(
+                $"gives the object {key} without its generation, or other bytes than those asked for");
         }
 
         var body = await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
@@ -91,7 +102,8 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             url += $"&pageToken={Uri.EscapeDataString(token)}";
         }
 
-        using var response = await _store.RequestAsync(() => new HttpRequestMessage(HttpMethod.Get, url), 0, cancellation).ConfigureAwait(false);
+        using var response = await _store.RequestAsync(
+            () => new HttpRequestMessage(HttpMethod.Get, url), 0, cancellation).ConfigureAwait(false);
         try
         {
             var json = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
@@ -109,17 +121,24 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private protected override async Task RemoveAsync(string key, CancellationToken cancellation)
     {
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Delete, $"{ObjectsUrl}/{Uri.EscapeDataString(key)}"), 0, cancellation).ConfigureAwait(false);
+            () => new HttpRequestMessage(HttpMethod.Delete, $"{ObjectsUrl}/{Uri.EscapeDataString(key)}"),
+            0,
+            cancellation).ConfigureAwait(false);
     }
 
     private protected override void Close() => _store.Dispose();
 
-    private static StringContent CreateContent(JsonObject json) => new(json.ToJsonString(), Encoding.UTF8, "application/json");
+    private static StringContent CreateContent(JsonObject json) =>
+        new(json.ToJsonString(), Encoding.UTF8, "application/json");
 
     private static ByteArrayContent CreateContent(ArraySegment<byte> bytes) =>
-        new(bytes.Array!, bytes.Offset, bytes.Count) { Headers = { ContentType = new MediaTypeHeaderValue(BytesType) } };
+        new(bytes.Array!, bytes.Offset, bytes.Count)
+        {
+            Headers = { ContentType = new MediaTypeHeaderValue(BytesType) },
+        };
 
-    private StoreException CreateProtocolError(string problem) => new($"{Where} {problem}. It does not respond like Google Cloud Storage.", isTemporary: false, null);
+    private StoreException CreateProtocolError(string problem) =>
+        new($"{Where} {problem}. It does not respond like Google Cloud Storage.", isTemporary: false, null);
 
     private sealed record Page(List<Item>? Items, string? NextPageToken);
 
@@ -152,7 +171,8 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             _hash.Dispose();
             try
             {
-                using var response = await store.RequestAsync(() => new HttpRequestMessage(HttpMethod.Delete, session), 0, cancellation)
+                using var response = await store.RequestAsync(
+                    () => new HttpRequestMessage(HttpMethod.Delete, session), 0, cancellation)
                     .ConfigureAwait(false);
             }
             catch (StoreException e) when ((int)e.Status == AbortedStatus)
@@ -181,13 +201,15 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             while (_sentBytes < end)
             {
                 var rest = part[^(int)(end - _sentBytes)..];
-                using var response = await store.RequestAsync(() => CreatePartRequest(rest, md5), rest.Count, cancellation).ConfigureAwait(false);
+                using var response = await store.RequestAsync(
+                    () => CreatePartRequest(rest, md5), rest.Count, cancellation).ConfigureAwait(false);
                 var isComplete = response.StatusCode != GcsConnection.Incomplete;
                 var persistedBytes = isComplete ? end : ReadPersistedBytes(response);
                 var shouldBeComplete = md5 is not null && persistedBytes == end;
                 if (persistedBytes <= _sentBytes || persistedBytes > end || isComplete != shouldBeComplete)
                 {
-                    throw new StoreException($"{store.Where} has not kept a part of an object.", isTemporary: true, null);
+                    throw new StoreException(
+                        $"{store.Where} has not kept a part of an object.", isTemporary: true, null);
                 }
 
                 _sentBytes = persistedBytes;
@@ -198,7 +220,9 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         {
             var request = new HttpRequestMessage(HttpMethod.Put, session) { Content = CreateContent(bytes) };
             var last = _sentBytes + bytes.Count - 1;
-            request.Content.Headers.ContentRange = md5 is null ? new(_sentBytes, last) : new(_sentBytes, last, last + 1);
+            request.Content.Headers.ContentRange = md5 is null
+                ? new(_sentBytes, last)
+                : new(_sentBytes, last, last + 1);
             if (md5 is not null)
             {
                 request.Headers.Add("X-Goog-Hash", $"md5={md5}");

@@ -6,7 +6,9 @@ using Google.Apis.Auth.OAuth2.Responses;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>Sends the requests of a bucket at Google with their token, repeats them, and explains their errors. Thread-safe.</summary>
+/// <summary>
+/// Sends the requests of a bucket at Google with their token, repeats them, and explains their errors. Thread-safe.
+/// </summary>
 internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names) : IDisposable
 {
     /// <summary>The response to a part of an upload that is not the last one.</summary>
@@ -27,18 +29,20 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
     /// <summary>Gives the response if it is a success.</summary>
     /// <param name="request">Makes a new request for each try.</param>
     /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
-    public Task<HttpResponseMessage> RequestAsync(Func<HttpRequestMessage> request, long bytes, CancellationToken cancellation) =>
+    public Task<HttpResponseMessage> RequestAsync(
+        Func<HttpRequestMessage> request, long bytes, CancellationToken cancellation) =>
         RequestAsync(request, HttpCompletionOption.ResponseContentRead, bytes, cancellation);
 
     /// <inheritdoc cref="RequestAsync(Func{HttpRequestMessage}, long, CancellationToken)"/>
     public Task<HttpResponseMessage> RequestAsync(
-        Func<HttpRequestMessage> request, HttpCompletionOption until, long bytes, CancellationToken cancellation) => Deadline.WithinAsync(
-        stop => SendWithRetriesAsync(request, until, stop),
-        settings.RequestTimeout,
-        bytes,
-        Where,
-        _ => null,
-        cancellation);
+        Func<HttpRequestMessage> request, HttpCompletionOption until, long bytes, CancellationToken cancellation) =>
+            Deadline.WithinAsync(
+            stop => SendWithRetriesAsync(request, until, stop),
+            settings.RequestTimeout,
+            bytes,
+            Where,
+            _ => null,
+            cancellation);
 
     public void Dispose() => _http.Dispose();
 
@@ -50,7 +54,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             try
             {
                 return await Deadline
-                    .WithinAsync(stop => SendAsync(createRequest, until, stop), null, 0, Where, TranslateError, cancellation)
+                    .WithinAsync(
+                        stop => SendAsync(createRequest, until, stop), null, 0, Where, TranslateError, cancellation)
                     .ConfigureAwait(false);
             }
             catch (StoreException e) when (e.IsTemporary && retries < settings.Retries)
@@ -75,7 +80,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         }
     }
 
-    private async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> createRequest, HttpCompletionOption until, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> SendAsync(
+        Func<HttpRequestMessage> createRequest, HttpCompletionOption until, CancellationToken cancellation)
     {
         using var request = createRequest();
         var credential = _credential;
@@ -87,7 +93,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
 
         if (credential is not null)
         {
-            var token = await credential.GetAccessTokenForRequestAsync(cancellationToken: cancellation).ConfigureAwait(false);
+            var token =
+                await credential.GetAccessTokenForRequestAsync(cancellationToken: cancellation).ConfigureAwait(false);
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
         }
 
@@ -107,13 +114,15 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
 
     private IOException CreateRejection(HttpMethod method, HttpStatusCode status, string message)
     {
-        // Only the message tells a missing object from a missing bucket. Any other 404 must not pass for a missing object.
+        // Only the message tells a missing object from a missing bucket. Any other 404 must not pass for a missing
+        // object.
         if (status == HttpStatusCode.NotFound && message.StartsWith("No such object", StringComparison.Ordinal))
         {
             return new FileNotFoundException($"An object is missing in {Where}.");
         }
 
-        var isBucketMissing = status == HttpStatusCode.NotFound && message.Contains("bucket does not exist", StringComparison.Ordinal);
+        var isBucketMissing = status == HttpStatusCode.NotFound
+            && message.Contains("bucket does not exist", StringComparison.Ordinal);
         var (isTemporary, advice) = (int)status switch
         {
             _ when isBucketMissing => (false, $" Create it, or change {names.Bucket}."),
@@ -121,12 +130,14 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             408 or (>= 500 and not 501) => (true, ""),
             // The upload has expired. The next try of the object begins a new one.
             404 or 410 when method == HttpMethod.Put => (true, ""),
-            400 when message.Contains("MD5", StringComparison.Ordinal) => (true, " The bytes were damaged on their way."),
+            400 when message.Contains("MD5", StringComparison.Ordinal) =>
+                (true, " The bytes were damaged on their way."),
             401 => (false, $" Check the credentials: {names.Credentials}."),
             403 => (false, " The credentials need the role Storage Object User."),
             _ => (false, ""),
         };
-        return new StoreException($"{Where} responds with {(int)status}: {message.TrimEnd('.')}.{advice}", isTemporary, null)
+        return new StoreException(
+            $"{Where} responds with {(int)status}: {message.TrimEnd('.')}.{advice}", isTemporary, null)
         {
             Status = status,
             IsBucketMissing = isBucketMissing,
@@ -140,7 +151,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             $"{Where} needs a token, and Google gives none: {rejected.Message}. Check the credentials: {names.Credentials}.",
             isTemporary: rejected.StatusCode is null or >= HttpStatusCode.InternalServerError,
             error),
-        HttpRequestException or IOException or TimeoutException or OperationCanceledException => StoreException.Unreachable(Where, error),
+        HttpRequestException or IOException or TimeoutException or OperationCanceledException =>
+            StoreException.Unreachable(Where, error),
         _ => null,
     };
 
@@ -152,15 +164,19 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         {
             try
             {
-                // Other kinds of credentials name files to read and programs to run. The key signs its tokens here, without a request.
-                var account = CredentialFactory.FromJson<ServiceAccountCredential>(key).WithUseJwtAccessWithScopes(true);
+                // Other kinds of credentials name files to read and programs to run. The key signs its tokens here,
+                // without a request.
+                var account = CredentialFactory.FromJson<ServiceAccountCredential>(key)
+                    .WithUseJwtAccessWithScopes(true);
                 return account.ToGoogleCredential().CreateScoped(Scope);
             }
-            catch (Exception e) when (e is InvalidOperationException or ArgumentException or FormatException or NotSupportedException
-                or System.Security.Cryptography.CryptographicException or Newtonsoft.Json.JsonException)
+            catch (Exception e)
+                when (e is InvalidOperationException or ArgumentException or FormatException or NotSupportedException
+                    or System.Security.Cryptography.CryptographicException or Newtonsoft.Json.JsonException)
             {
                 // The library's message may show a part of the secret.
-                throw new StoreException($"{Where} needs the key of a service account, in Google's JSON: {names.Credentials}.", false, null);
+                throw new StoreException(
+                    $"{Where} needs the key of a service account, in Google's JSON: {names.Credentials}.", false, null);
             }
         }
 
@@ -176,7 +192,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         }
         catch (InvalidOperationException e)
         {
-            throw new StoreException($"{Where} needs credentials, and none are found: {names.Credentials}.", isTemporary: false, e);
+            throw new StoreException(
+                $"{Where} needs credentials, and none are found: {names.Credentials}.", isTemporary: false, e);
         }
     }
 
@@ -196,7 +213,8 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StoreException($"{Where} needs a key, and its file cannot be read: {e.Message}", isTemporary: false, null);
+            throw new StoreException(
+                $"{Where} needs a key, and its file cannot be read: {e.Message}", isTemporary: false, null);
         }
     }
 }

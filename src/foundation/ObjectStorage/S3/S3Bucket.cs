@@ -13,12 +13,15 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
 
     private protected override string Root => $"s3://{_bucket}";
 
-    /// <summary>Aborts the uploads of an object that a crash left incomplete. Their parts are invisible but cost money.</summary>
+    /// <summary>
+    /// Aborts the uploads of an object that a crash left incomplete. Their parts are invisible but cost money.
+    /// </summary>
     public override async Task AbortUploadsAsync(string name, CancellationToken cancellation)
     {
         var key = GetKey(name);
         var response = await _store.RequestAsync(
-            (client, stop) => client.ListMultipartUploadsAsync(new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, stop),
+            (client, stop) => client.ListMultipartUploadsAsync(
+                new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, stop),
             0,
             cancellation).ConfigureAwait(false);
         foreach (var upload in (response.MultipartUploads ?? []).Where(upload => upload.Key == key))
@@ -33,12 +36,14 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         var tagging = new Tagging { TagSet = [.. tags.Select(tag => new Tag { Key = tag.Key, Value = tag.Value })] };
         return _store.RequestAsync(
             (client, stop) =>
-                client.PutObjectTaggingAsync(new PutObjectTaggingRequest { BucketName = _bucket, Key = GetKey(name), Tagging = tagging }, stop),
+                client.PutObjectTaggingAsync(
+                    new PutObjectTaggingRequest { BucketName = _bucket, Key = GetKey(name), Tagging = tagging }, stop),
             0,
             cancellation);
     }
 
-    internal override Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
+    internal override Task PutWholeAsync(
+        string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
     {
         var ifMatch = condition?.Tag;
         var ifNoneMatch = condition is { Tag: null } ? "*" : null;
@@ -50,14 +55,19 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
 
     internal override async Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation)
     {
-        var response = await _store.RequestAsync((client, stop) => client.InitiateMultipartUploadAsync(_requests.CreateInitiateUpload(key), stop), 0, cancellation)
+        var response = await _store.RequestAsync(
+            (client, stop) => client.InitiateMultipartUploadAsync(_requests.CreateInitiateUpload(key), stop),
+            0,
+            cancellation)
             .ConfigureAwait(false);
         return new Parts(_store, _requests, key, response.UploadId);
     }
 
-    private protected override async Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation)
+    private protected override async Task<Download> GetAsync(
+        string key, (long First, long Last)? range, CancellationToken cancellation)
     {
-        var response = await _store.RequestAsync((client, stop) => client.GetObjectAsync(_requests.CreateGet(key, range), stop), 0, cancellation)
+        var response = await _store.RequestAsync(
+            (client, stop) => client.GetObjectAsync(_requests.CreateGet(key, range), stop), 0, cancellation)
             .ConfigureAwait(false);
         return new Download(response.ResponseStream, response.ContentLength, response.ETag, response);
     }
@@ -67,8 +77,15 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     {
         try
         {
-            var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = prefix, MaxKeys = max, ContinuationToken = token };
-            var page = await _store.RequestAsync((client, stop) => client.ListObjectsV2Async(request, stop), 0, cancellation).ConfigureAwait(false);
+            var request = new ListObjectsV2Request
+            {
+                BucketName = _bucket,
+                Prefix = prefix,
+                MaxKeys = max,
+                ContinuationToken = token,
+            };
+            var page = await _store.RequestAsync(
+                (client, stop) => client.ListObjectsV2Async(request, stop), 0, cancellation).ConfigureAwait(false);
             var items = page.S3Objects ?? [];
             var nextToken = page.IsTruncated == true ? page.NextContinuationToken : null;
             return (items.Select(ToListedObject), nextToken);
@@ -82,7 +99,9 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     }
 
     private protected override Task RemoveAsync(string key, CancellationToken cancellation) => _store.RequestAsync(
-        (client, stop) => client.DeleteObjectAsync(new DeleteObjectRequest { BucketName = _bucket, Key = key }, stop), 0, cancellation);
+        (client, stop) => client.DeleteObjectAsync(new DeleteObjectRequest { BucketName = _bucket, Key = key }, stop),
+        0,
+        cancellation);
 
     private protected override void Close() => _store.Dispose();
 
@@ -91,7 +110,9 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
 
     private sealed class Parts(S3Connection store, S3Requests requests, string key, string id) : IPartWriter
     {
-        /// <summary>The store's time to join one part, expressed as bytes transferred, which is how timeouts are computed.</summary>
+        /// <summary>
+        /// The store's time to join one part, expressed as bytes transferred, which is how timeouts are computed.
+        /// </summary>
         private const long JoinCostBytesPerPart = 10_000;
 
         private readonly List<PartETag> _parts = [];
@@ -100,7 +121,9 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         {
             var number = _parts.Count + 1;
             var response = await store.RequestAsync(
-                (client, stop) => client.UploadPartAsync(requests.CreateUploadPart(key, id, number, part), stop), part.Count, cancellation).ConfigureAwait(false);
+                (client, stop) => client.UploadPartAsync(requests.CreateUploadPart(key, id, number, part), stop),
+                part.Count,
+                cancellation).ConfigureAwait(false);
             _parts.Add(new PartETag(number, response.ETag));
         }
 
@@ -108,13 +131,17 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         {
             await AddAsync(last, cancellation).ConfigureAwait(false);
             await store.RequestAsync(
-                (client, stop) => client.CompleteMultipartUploadAsync(requests.CreateCompleteUpload(key, id, _parts), stop),
+                (client, stop) =>
+                    client.CompleteMultipartUploadAsync(requests.CreateCompleteUpload(key, id, _parts), stop),
                 // S3 may take minutes to put many parts together.
                 _parts.Count * JoinCostBytesPerPart,
                 cancellation).ConfigureAwait(false);
         }
 
         public Task AbortAsync(CancellationToken cancellation) =>
-            store.RequestAsync((client, stop) => client.AbortMultipartUploadAsync(requests.CreateAbortUpload(key, id), stop), 0, cancellation);
+            store.RequestAsync(
+                (client, stop) => client.AbortMultipartUploadAsync(requests.CreateAbortUpload(key, id), stop),
+                0,
+                cancellation);
     }
 }

@@ -4,7 +4,9 @@ using Amazon.S3;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>Sends the requests of a bucket to its region, limits their time, and explains their errors. Thread-safe.</summary>
+/// <summary>
+/// Sends the requests of a bucket to its region, limits their time, and explains their errors. Thread-safe.
+/// </summary>
 /// <remarks>Amazon's library is loaded by the first request, so that programs start without it.</remarks>
 internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : IDisposable
 {
@@ -22,7 +24,8 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
 
     /// <param name="request">Makes a new request each time, because it is called again for another region.</param>
     /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
-    public async Task<T> RequestAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation)
+    public async Task<T> RequestAsync<T>(
+        Func<AmazonS3Client, CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation)
     {
         var isRegionGuessed = _isRegionGuessed;
         var firstRegion = _region;
@@ -59,7 +62,11 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         {
             try
             {
-                var result = await RunWithDeadlineAsync(stop => request(GetOrCreateClient(region), stop), region, bytes, cancellation).ConfigureAwait(false);
+                var result = await RunWithDeadlineAsync(
+                    stop => request(GetOrCreateClient(region), stop),
+                    region,
+                    bytes,
+                    cancellation).ConfigureAwait(false);
                 ConfirmRegion(region);
                 return result;
             }
@@ -89,8 +96,10 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         _isRegionGuessed = false;
     }
 
-    private Task<T> RunWithDeadlineAsync<T>(Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation) =>
-        Deadline.WithinAsync(work, settings.RequestTimeout, bytes, _errors.Where(region), e => _errors.Explain(region, e), cancellation);
+    private Task<T> RunWithDeadlineAsync<T>(
+        Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation) =>
+        Deadline.WithinAsync(
+            work, settings.RequestTimeout, bytes, _errors.Where(region), e => _errors.Explain(region, e), cancellation);
 
     private AmazonS3Client GetOrCreateClient(string region)
     {

@@ -27,7 +27,8 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     }
 
     /// <summary>
-    /// Whether a wrong region can be the cause: the signature contains it, and at Amazon it also chooses the server, which a firewall may block.
+    /// Whether a wrong region can be the cause: the signature contains it, and at Amazon it also chooses the server,
+    /// which a firewall may block.
     /// </summary>
     public bool MayBeAboutRegion(StoreException error)
     {
@@ -40,14 +41,17 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
         return (int)error.Status is 301 or 307 or 400 or 401 or 403 && !error.IsTemporary;
     }
 
-    public string Where(string region) => $"the bucket '{settings.Bucket}' at {settings.Url ?? $"Amazon S3 in {region}"}";
+    public string Where(string region) =>
+        $"the bucket '{settings.Bucket}' at {settings.Url ?? $"Amazon S3 in {region}"}";
 
     /// <returns>Null for errors that do not come from the store.</returns>
     public IOException? Explain(string region, Exception error) => error switch
     {
-        AmazonServiceException { ErrorCode: "NoSuchKey" } => new FileNotFoundException($"An object is missing in {Where(region)}.", error),
+        AmazonServiceException { ErrorCode: "NoSuchKey" } =>
+            new FileNotFoundException($"An object is missing in {Where(region)}.", error),
         AmazonServiceException { StatusCode: not 0 } response => CreateRejection(region, response),
-        AmazonServiceException or HttpRequestException or IOException or TimeoutException or OperationCanceledException =>
+        AmazonServiceException or HttpRequestException or IOException or TimeoutException
+            or OperationCanceledException =>
             StoreException.Unreachable(Where(region), error),
         AmazonClientException => CreateMissingCredentialsError(region, error),
         _ => null,
@@ -57,7 +61,8 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     {
         var (isTemporary, advice) = ClassifyError(response);
         var reason = response.Message.TrimEnd('.');
-        var message = $"{Where(region)} responds with {(int)response.StatusCode} {response.ErrorCode}: {reason}.{advice}";
+        var message =
+            $"{Where(region)} responds with {(int)response.StatusCode} {response.ErrorCode}: {reason}.{advice}";
         return new StoreException(message, isTemporary, response)
         {
             Status = response.StatusCode,
@@ -73,20 +78,24 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
         return new StoreException(message, isTemporary: false, error);
     }
 
-    private (bool IsTemporary, string Advice) ClassifyError(AmazonServiceException response) => (response.ErrorCode, (int)response.StatusCode) switch
-    {
-        (NoBucket, _) => (false, $" Create it, or change {names.Bucket}."),
-        ("SlowDown" or "Throttling" or "RequestLimitExceeded", _) or (_, 429) => (true, " The store is overloaded."),
-        ("RequestTimeout" or "OperationAborted" or "NoSuchUpload", _) or (_, 408 or (>= 500 and not 501)) => (true, ""),
-        ("BadDigest", _) => (true, " The bytes were damaged on their way."),
-        ("AuthorizationHeaderMalformed" or "PermanentRedirect" or "IllegalLocationConstraintException", _) or (_, 301 or 307) =>
-            (false, $" Set {names.Region} to the bucket's region."),
-        ("RequestTimeTooSkewed", _) => (false, " Set this machine's clock."),
-        ("InvalidAccessKeyId" or "SignatureDoesNotMatch" or "InvalidToken" or "ExpiredToken", _) =>
-            (false, $" Check the credentials: {names.Credentials}."),
-        (_, 401 or 403) => (false, $" The credentials need {names.Rights}."),
-        _ => (false, ""),
-    };
+    private (bool IsTemporary, string Advice) ClassifyError(AmazonServiceException response) =>
+        (response.ErrorCode, (int)response.StatusCode) switch
+        {
+            (NoBucket, _) => (false, $" Create it, or change {names.Bucket}."),
+            ("SlowDown" or "Throttling" or "RequestLimitExceeded", _) or (_, 429) =>
+                (true, " The store is overloaded."),
+            ("RequestTimeout" or "OperationAborted" or "NoSuchUpload", _) or (_, 408 or (>= 500 and not 501)) =>
+                (true, ""),
+            ("BadDigest", _) => (true, " The bytes were damaged on their way."),
+            ("AuthorizationHeaderMalformed" or "PermanentRedirect" or "IllegalLocationConstraintException", _)
+                or (_, 301 or 307) =>
+                (false, $" Set {names.Region} to the bucket's region."),
+            ("RequestTimeTooSkewed", _) => (false, " Set this machine's clock."),
+            ("InvalidAccessKeyId" or "SignatureDoesNotMatch" or "InvalidToken" or "ExpiredToken", _) =>
+                (false, $" Check the credentials: {names.Credentials}."),
+            (_, 401 or 403) => (false, $" The credentials need {names.Rights}."),
+            _ => (false, ""),
+        };
 
     [GeneratedRegex("region .*is wrong; expecting '([^']+)'")]
     private static partial Regex ExpectedRegion();

@@ -4,10 +4,12 @@ using Amazon.S3.Model;
 
 namespace Milena.ObjectStorage;
 
-/// <summary>Makes the requests for objects, with their checksum, access list and encryption. A request is sent only once.</summary>
+/// <summary>
+/// Makes the requests for objects, with their checksum, access list and encryption. A request is sent only once.
+/// </summary>
 /// <remarks>
-/// Buckets with Object Lock refuse a body without a checksum. <c>Content-MD5</c> is the one that all stores know; older ones refuse the headers
-/// <c>x-amz-checksum-*</c> and chunked bodies.
+/// Buckets with Object Lock refuse a body without a checksum. <c>Content-MD5</c> is the one that all stores know; older
+/// ones refuse the headers <c>x-amz-checksum-*</c> and chunked bodies.
 /// </remarks>
 internal sealed class S3Requests(S3Settings settings)
 {
@@ -17,27 +19,31 @@ internal sealed class S3Requests(S3Settings settings)
         settings is { Encryption: { } method, CustomerKey: null } ? ServerSideEncryptionMethod.FindValue(method) : null;
 
     private string? KmsKey =>
-        ServerSideEncryptionMethod.AWSKMS.Value.Equals(settings.Encryption, StringComparison.OrdinalIgnoreCase) ? settings.KmsKey : null;
+        ServerSideEncryptionMethod.AWSKMS.Value.Equals(settings.Encryption, StringComparison.OrdinalIgnoreCase)
+            ? settings.KmsKey
+            : null;
 
-    private ServerSideEncryptionCustomerMethod? CustomerMethod => settings.CustomerKey is null ? null : ServerSideEncryptionCustomerMethod.AES256;
+    private ServerSideEncryptionCustomerMethod? CustomerMethod =>
+        settings.CustomerKey is null ? null : ServerSideEncryptionCustomerMethod.AES256;
 
     /// <param name="ifMatch">Write only if the object has this ETag.</param>
     /// <param name="ifNoneMatch"><c>*</c> to write only if there is no object.</param>
-    public PutObjectRequest CreatePut(string key, ArraySegment<byte> bytes, string? ifMatch = null, string? ifNoneMatch = null) => new()
-    {
-        BucketName = settings.Bucket,
-        Key = key,
-        InputStream = OpenStream(bytes),
-        MD5Digest = ComputeMd5(bytes),
-        UseChunkEncoding = false,
-        IfMatch = ifMatch,
-        IfNoneMatch = ifNoneMatch,
-        CannedACL = Acl,
-        ServerSideEncryptionMethod = Encryption,
-        ServerSideEncryptionKeyManagementServiceKeyId = KmsKey,
-        ServerSideEncryptionCustomerMethod = CustomerMethod,
-        ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
-    };
+    public PutObjectRequest CreatePut(
+        string key, ArraySegment<byte> bytes, string? ifMatch = null, string? ifNoneMatch = null) => new()
+        {
+            BucketName = settings.Bucket,
+            Key = key,
+            InputStream = OpenStream(bytes),
+            MD5Digest = ComputeMd5(bytes),
+            UseChunkEncoding = false,
+            IfMatch = ifMatch,
+            IfNoneMatch = ifNoneMatch,
+            CannedACL = Acl,
+            ServerSideEncryptionMethod = Encryption,
+            ServerSideEncryptionKeyManagementServiceKeyId = KmsKey,
+            ServerSideEncryptionCustomerMethod = CustomerMethod,
+            ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
+        };
 
     /// <param name="range">The first and the last byte; null for all.</param>
     public GetObjectRequest CreateGet(string key, (long First, long Last)? range) => new()
@@ -83,5 +89,6 @@ internal sealed class S3Requests(S3Settings settings)
 
     private static string ComputeMd5(ArraySegment<byte> bytes) => Convert.ToBase64String(MD5.HashData(bytes));
 
-    private static MemoryStream OpenStream(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+    private static MemoryStream OpenStream(ArraySegment<byte> bytes) =>
+        new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
 }

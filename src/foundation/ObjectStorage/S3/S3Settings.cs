@@ -35,11 +35,17 @@ public sealed record S3Settings : BucketSettings
     /// <summary>The key of Amazon's key service, for <c>aws:kms</c>.</summary>
     public string? KmsKey { get; init; }
 
-    /// <summary>The user's own key for the objects that are written, in Base64. It overrides <see cref="Encryption"/>.</summary>
+    /// <summary>
+    /// The user's own key for the objects that are written, in Base64. It overrides <see cref="Encryption"/>.
+    /// </summary>
     public string? CustomerKey { get; init; }
 
-    /// <summary>The region and endpoint that environment variables or a profile set for Amazon's tools; null if not set.</summary>
-    /// <remarks>The EC2 instance metadata is not queried for the region, because that takes long on other machines.</remarks>
+    /// <summary>
+    /// The region and endpoint that environment variables or a profile set for Amazon's tools; null if not set.
+    /// </summary>
+    /// <remarks>
+    /// The EC2 instance metadata is not queried for the region, because that takes long on other machines.
+    /// </remarks>
     public static (string? Region, string? Url) OfAmazonsTools()
     {
         var region = FindEnvironmentVariable("AWS_REGION")
@@ -49,10 +55,13 @@ public sealed record S3Settings : BucketSettings
         return (region, config.ServiceURL?.TrimEnd('/'));
     }
 
-    private static string? FindEnvironmentVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? FindEnvironmentVariable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 }
 
-/// <summary>The names under which users set the <see cref="S3Settings"/>, for error messages that say what to do.</summary>
+/// <summary>
+/// The names under which users set the <see cref="S3Settings"/>, for error messages that say what to do.
+/// </summary>
 /// <param name="Credentials">A half sentence, such as "set the variable AWS_PROFILE".</param>
 /// <param name="Rights">The permissions that the program needs.</param>
 public sealed record S3SettingNames(

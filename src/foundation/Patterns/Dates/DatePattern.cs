@@ -33,7 +33,9 @@ public enum TimeFields
     All = Date | Time | Zone,
 }
 
-/// <summary>A date and time pattern such as <c>yyyy-MM-dd'T'HH:mm:ss.SSSX</c>, with English names. Threads may share it.</summary>
+/// <summary>
+/// A date and time pattern such as <c>yyyy-MM-dd'T'HH:mm:ss.SSSX</c>, with English names. Threads may share it.
+/// </summary>
 public sealed class DatePattern
 {
     private const long StartOfYear1Ms = -62_135_596_800_000;
@@ -66,7 +68,9 @@ public sealed class DatePattern
 
     /// <summary>Writes a time as it is in the zone.</summary>
     /// <param name="ms">Milliseconds since 1970 in UTC.</param>
-    /// <exception cref="FormatException">The pattern has a field that the value does not have, or the time is out of range.</exception>
+    /// <exception cref="FormatException">
+    /// The pattern has a field that the value does not have, or the time is out of range.
+    /// </exception>
     public string Format(long ms, TimeZoneInfo zone, TimeFields fields = TimeFields.All)
     {
         RequireOnlyFields(fields);
@@ -80,16 +84,23 @@ public sealed class DatePattern
         return FormatLocalTime(utc + offset, offset, zone);
     }
 
-    /// <summary>Parses a time as SimpleDateFormat does: trailing text is ignored, and the 32nd of a month is in the next month.</summary>
+    /// <summary>
+    /// Parses a time as SimpleDateFormat does: trailing text is ignored, and the 32nd of a month is in the next month.
+    /// </summary>
     /// <param name="utc">A text that names no zone is in UTC.</param>
     public bool TryReadSimple(string text, out DateTime utc) => new LenientDateReader(text).TryRead(Parts, out utc);
 
-    /// <summary>Parses a timestamp as DateTimeFormatter does. Fields that the text omits are taken from 1970-01-01T00:00.</summary>
+    /// <summary>
+    /// Parses a timestamp as DateTimeFormatter does. Fields that the text omits are taken from 1970-01-01T00:00.
+    /// </summary>
     /// <param name="zone">The zone to use if the text names none.</param>
-    /// <param name="isLenient">Whether trailing text is allowed and dates roll over, so that February 30 is March 2.</param>
+    /// <param name="isLenient">
+    /// Whether trailing text is allowed and dates roll over, so that February 30 is March 2.
+    /// </param>
     /// <returns>Milliseconds since 1970 in UTC.</returns>
     /// <exception cref="FormatException">The text does not match the pattern.</exception>
-    public long Read(string text, TimeZoneInfo zone, bool isLenient = false) => ParseFields(text, isLenient).Resolve(zone, isLenient);
+    public long Read(string text, TimeZoneInfo zone, bool isLenient = false) =>
+        ParseFields(text, isLenient).Resolve(zone, isLenient);
 
     /// <summary>Reads the date of a text.</summary>
     /// <returns>Days since 1970, whatever the zone of the text.</returns>
@@ -146,7 +157,8 @@ public sealed class DatePattern
         var maxLetters = GetMaxLetters(part.Letter);
         if (maxLetters == 0)
         {
-            throw new FormatException($"The pattern {_text} has the unknown letter {part.Letter}. Put texts in quotes: 'year'=yyyy");
+            throw new FormatException(
+                $"The pattern {_text} has the unknown letter {part.Letter}. Put texts in quotes: 'year'=yyyy");
         }
 
         if (part.Count > maxLetters || part is { Letter: 'V', Count: 1 })
@@ -167,7 +179,8 @@ public sealed class DatePattern
     {
         (DateDialect.Joda, _) when JodaLetters.Contains(letter, StringComparison.Ordinal) => int.MaxValue,
         (DateDialect.SimpleDateFormat, 'X') => 3,
-        (DateDialect.SimpleDateFormat, _) when SimpleDateFormatLetters.Contains(letter, StringComparison.Ordinal) => int.MaxValue,
+        (DateDialect.SimpleDateFormat, _) when SimpleDateFormatLetters.Contains(letter, StringComparison.Ordinal) =>
+            int.MaxValue,
         (DateDialect.Joda or DateDialect.SimpleDateFormat, _) => 0,
         (_, 'a' or 'W') => 1,
         (_, 'd' or 'H' or 'h' or 'K' or 'k' or 'm' or 's' or 'w' or 'V') => 2,

@@ -15,7 +15,9 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
 
     private bool IsSimple => dialect == DateDialect.SimpleDateFormat;
 
-    /// <summary>In Java, a week belongs to the year in which it ends, on a Saturday. Joda-Time has the weeks of ISO 8601.</summary>
+    /// <summary>
+    /// In Java, a week belongs to the year in which it ends, on a Saturday. Joda-Time has the weeks of ISO 8601.
+    /// </summary>
     private DateTime WeekEnd
     {
         get
@@ -72,7 +74,8 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
     {
         'G' when IsJoda => "AD",
         'G' => ChooseTextStyle("AD", "Anno Domini", count),
-        'M' or 'L' when count > 2 => ChooseTextStyle(Names.GetAbbreviatedMonthName(time.Month), Names.GetMonthName(time.Month), count),
+        'M' or 'L' when count > 2 =>
+            ChooseTextStyle(Names.GetAbbreviatedMonthName(time.Month), Names.GetMonthName(time.Month), count),
         'E' => FormatDayOfWeek(count),
         'e' or 'c' when count > 2 && !IsJoda => FormatDayOfWeek(count),
         'Q' or 'q' when count > 2 => FormatQuarter(GetNumericField('Q', 1), count),

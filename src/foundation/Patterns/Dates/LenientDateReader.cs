@@ -3,10 +3,14 @@ using System.Globalization;
 
 namespace Milena.Patterns;
 
-/// <summary>Reads a text by the parts of a pattern as SimpleDateFormat does: fields have any width, and carry over.</summary>
+/// <summary>
+/// Reads a text by the parts of a pattern as SimpleDateFormat does: fields have any width, and carry over.
+/// </summary>
 internal sealed class LenientDateReader(string text)
 {
-    /// <summary>A two-digit year is at most this many years in the future, and otherwise in the past, within one century.</summary>
+    /// <summary>
+    /// A two-digit year is at most this many years in the future, and otherwise in the past, within one century.
+    /// </summary>
     private const int YearsAhead = 20;
 
     private static readonly string[] UtcNames = ["UTC", "GMT", "UT", "Z"];
@@ -55,7 +59,8 @@ internal sealed class LenientDateReader(string text)
         switch (letter)
         {
             case 'M' or 'L' when count > 2:
-                if (!TryReadName([.. names.MonthNames.Take(12), .. names.AbbreviatedMonthNames.Take(12)], out var month))
+                if (!TryReadName(
+                    [.. names.MonthNames.Take(12), .. names.AbbreviatedMonthNames.Take(12)], out var month))
                 {
                     return false;
                 }
@@ -166,12 +171,15 @@ internal sealed class LenientDateReader(string text)
         }
 
         _position = end;
-        return long.TryParse(text.AsSpan(start, end - start), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number);
+        return long.TryParse(
+            text.AsSpan(start, end - start), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number);
     }
 
     private bool TryReadName(string[] names, out int index)
     {
-        index = Array.FindIndex(names, name => string.Compare(text, _position, name, 0, name.Length, StringComparison.OrdinalIgnoreCase) == 0);
+        index = Array.FindIndex(
+            names,
+            name => string.Compare(text, _position, name, 0, name.Length, StringComparison.OrdinalIgnoreCase) == 0);
         if (index < 0)
         {
             return false;

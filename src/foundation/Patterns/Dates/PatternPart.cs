@@ -19,7 +19,8 @@ public sealed record PatternPart(char Letter, int Count, string Text, ImmutableA
     public bool IsField => Count > 0;
 
     /// <summary>
-    /// The number of digits of a fixed-width field, or 0. A number that directly precedes such fields must leave these digits for them.
+    /// The number of digits of a fixed-width field, or 0. A number that directly precedes such fields must leave these
+    /// digits for them.
     /// </summary>
     internal int FixedDigits => Letter switch
     {
@@ -36,13 +37,15 @@ public sealed record PatternPart(char Letter, int Count, string Text, ImmutableA
         var position = 0;
         if (pattern.Length > MaxLength)
         {
-            throw new FormatException($"A pattern for times has at most {MaxLength} characters, and this one {pattern.Length}.");
+            throw new FormatException(
+                $"A pattern for times has at most {MaxLength} characters, and this one {pattern.Length}.");
         }
 
         return Split(pattern, dialect == DateDialect.DateTimeFormatter, ref position, isOptional: false);
     }
 
-    private static ImmutableArray<PatternPart> Split(string pattern, bool hasSections, ref int position, bool isOptional)
+    private static ImmutableArray<PatternPart> Split(
+        string pattern, bool hasSections, ref int position, bool isOptional)
     {
         var parts = new List<PatternPart>();
         while (position < pattern.Length)

@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Milena.Patterns;
 
-/// <summary>Reads a text by the parts of a pattern as DateTimeFormatter does: each field has its width and its range.</summary>
+/// <summary>
+/// Reads a text by the parts of a pattern as DateTimeFormatter does: each field has its width and its range.
+/// </summary>
 internal sealed class StrictDateReader(string text)
 {
     private const int MaxDigits = 18;
@@ -45,7 +47,9 @@ internal sealed class StrictDateReader(string text)
         return true;
     }
 
-    /// <param name="isLenient">Whether months and days that are too large roll over into the next year or month.</param>
+    /// <param name="isLenient">
+    /// Whether months and days that are too large roll over into the next year or month.
+    /// </param>
     /// <exception cref="FormatException">There is no such date or time.</exception>
     public long Resolve(TimeZoneInfo zone, bool isLenient)
     {
@@ -264,7 +268,8 @@ internal sealed class StrictDateReader(string text)
     private bool TryReadZone()
     {
         var end = _position;
-        while (end < text.Length && (char.IsAsciiLetterOrDigit(text[end]) || text[end] is '+' or '-' or ':' or '/' or '_'))
+        while (end < text.Length
+            && (char.IsAsciiLetterOrDigit(text[end]) || text[end] is '+' or '-' or ':' or '/' or '_'))
         {
             end++;
         }

@@ -3,7 +3,9 @@ using Milena.Platform;
 
 namespace Milena.Patterns;
 
-/// <summary>Time zones by the names that Java has for them: <c>Europe/Berlin</c>, <c>UTC</c>, <c>+02:00</c>, <c>GMT-5</c>.</summary>
+/// <summary>
+/// Time zones by the names that Java has for them: <c>Europe/Berlin</c>, <c>UTC</c>, <c>+02:00</c>, <c>GMT-5</c>.
+/// </summary>
 public static class TimeZones
 {
     private static readonly string[] OffsetFormats = ["%h", "hh", "hhmm", "hh\\:mm", "hhmmss", "hh\\:mm\\:ss"];
@@ -33,9 +35,12 @@ public static class TimeZones
     /// <summary>UTC under the name GMT.</summary>
     public static TimeZoneInfo Gmt { get; } = CreateFixedZone(TimeSpan.Zero, "GMT");
 
-    /// <summary>Finds a zone as it is written after a time. There, PST and PDT both mean the time zone of Los Angeles.</summary>
+    /// <summary>
+    /// Finds a zone as it is written after a time. There, PST and PDT both mean the time zone of Los Angeles.
+    /// </summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
-    internal static TimeZoneInfo FindByNameOrAbbreviation(string text) => Find(Abbreviations.GetValueOrDefault(text, text));
+    internal static TimeZoneInfo FindByNameOrAbbreviation(string text) =>
+        Find(Abbreviations.GetValueOrDefault(text, text));
 
     /// <summary>Finds a time zone by the name that Java has for it.</summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
@@ -73,7 +78,8 @@ public static class TimeZones
             return ZoneIds.RestoreName(zone, name);
         }
         catch (Exception e)
-            when (e is TimeZoneNotFoundException or InvalidTimeZoneException or System.Security.SecurityException or ArgumentException)
+            when (e is TimeZoneNotFoundException or InvalidTimeZoneException or System.Security.SecurityException
+                or ArgumentException)
         {
             throw new FormatException($"There is no time zone '{name}'. Names look like Europe/Berlin or +02:00.", e);
         }
@@ -100,7 +106,8 @@ public static class TimeZones
     }
 
     /// <summary>
-    /// Converts a local time to UTC. A time in a daylight saving gap is moved forward by the gap. An ambiguous time means its first occurrence.
+    /// Converts a local time to UTC. A time in a daylight saving gap is moved forward by the gap. An ambiguous time
+    /// means its first occurrence.
     /// </summary>
     internal static DateTime ToUtc(DateTime local, TimeZoneInfo zone) =>
         DateTime.SpecifyKind(local - ResolveOffset(local, zone), DateTimeKind.Utc);

@@ -49,7 +49,9 @@ internal static class CharacterClasses
         ["javaDigit"] = "Nd",
     };
 
-    /// <returns>The members of a class such as <c>Alpha</c>, <c>Greek</c> or <c>Lu</c>, for use between brackets.</returns>
+    /// <returns>
+    /// The members of a class such as <c>Alpha</c>, <c>Greek</c> or <c>Lu</c>, for use between brackets.
+    /// </returns>
     public static string FormatNamedClass(string name, bool isNegated)
     {
         var escapeLetter = isNegated ? 'P' : 'p';
@@ -61,7 +63,8 @@ internal static class CharacterClasses
         if (Classes.TryGetValue(name, out var ranges) || Classes.TryGetValue($"Is{name}", out ranges))
         {
             var members = isNegated ? ComplementRanges(ranges) : ranges;
-            return string.Concat(members.Chunk(2).Select(range => $"{EscapeCharacter(range[0])}-{EscapeCharacter(range[1])}"));
+            return string.Concat(
+                members.Chunk(2).Select(range => $"{EscapeCharacter(range[0])}-{EscapeCharacter(range[1])}"));
         }
 
         // Java allows "Is" before a category, as in IsL and IsLu.
@@ -78,7 +81,10 @@ internal static class CharacterClasses
         _ => string.Create(CultureInfo.InvariantCulture, $@"\u{character:X4}"),
     };
 
-    /// <summary>A group that matches a range of characters above U+FFFF. Each is a surrogate pair, which a class of .NET cannot hold.</summary>
+    /// <summary>
+    /// A group that matches a range of characters above U+FFFF. Each is a surrogate pair, which a class of .NET cannot
+    /// hold.
+    /// </summary>
     public static string FormatSupplementaryRange(int first, int last)
     {
         var from = char.ConvertFromUtf32(first);

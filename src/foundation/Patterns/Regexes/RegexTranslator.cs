@@ -5,9 +5,12 @@ using static Milena.Patterns.CharacterClasses;
 
 namespace Milena.Patterns;
 
-/// <summary>Translates a regular expression to .NET's syntax. Groups lose their names, because .NET numbers named groups last.</summary>
+/// <summary>
+/// Translates a regular expression to .NET's syntax. Groups lose their names, because .NET numbers named groups last.
+/// </summary>
 /// <param name="isExact">
-/// Whether the result must also be right for texts with surrogate pairs, with line ends other than a line feed, and with letters beyond ASCII.
+/// Whether the result must also be right for texts with surrogate pairs, with line ends other than a line feed, and
+/// with letters beyond ASCII.
 /// </param>
 internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool isExact)
 {
@@ -186,7 +189,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     // In Java, no line starts or ends between \r and \n.
     private string GetCrLfGuard() => _isJava ? @"(?!(?<=\r)\n)" : "";
 
-    /// <summary>Translates an escape that is neither a character nor a class. .NET judges those that are not listed here.</summary>
+    /// <summary>
+    /// Translates an escape that is neither a character nor a class. .NET judges those that are not listed here.
+    /// </summary>
     private string TranslateEscape()
     {
         var letter = pattern[_position + 1];
@@ -291,7 +296,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         'x' => ParseHex(ReadEscapeArgument(lengthWithoutBraces: 2)),
         'u' => ParseHex(ReadText(4)),
         '0' => ReadOctal(0, maxDigits: _isJava ? 3 : 2),
-        >= '1' and <= '7' when dialect == RegexDialect.Re2 && IsOctalDigitNext() => ReadOctal(letter - '0', maxDigits: 2),
+        >= '1' and <= '7' when dialect == RegexDialect.Re2 && IsOctalDigitNext() =>
+            ReadOctal(letter - '0', maxDigits: 2),
         _ when char.IsAsciiLetterOrDigit(letter) => null,
         _ => letter,
     };
@@ -302,7 +308,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return _isJava ? letter ^ 64 : letter % 32;
     }
 
-    private string ReadEscapeArgument(int lengthWithoutBraces) => TrySkip("{") ? ReadUntil("}") : ReadText(lengthWithoutBraces);
+    private string ReadEscapeArgument(int lengthWithoutBraces) =>
+        TrySkip("{") ? ReadUntil("}") : ReadText(lengthWithoutBraces);
 
     private bool IsLowSurrogateEscapeNext() =>
         pattern.AsSpan(_position) is ['\\', 'u', 'd' or 'D', >= 'c' and <= 'f' or >= 'C' and <= 'F', ..];
@@ -311,7 +318,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
     private int ParseHex(string digits)
     {
-        if (!uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) || code > MaxCodePoint)
+        if (!uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code)
+            || code > MaxCodePoint)
         {
             throw CreateSyntaxError($"has no character with the code '{digits}'");
         }
@@ -354,7 +362,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return (name.TrimStart('^'), isNegated);
     }
 
-    /// <summary>Translates the start of a group, or a change of flags. Of the flags, .NET gets only whether to ignore case.</summary>
+    /// <summary>
+    /// Translates the start of a group, or a change of flags. Of the flags, .NET gets only whether to ignore case.
+    /// </summary>
     private string TranslateGroupStart()
     {
         if (TrySkip("?#"))
@@ -453,7 +463,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return null;
     }
 
-    /// <summary>Translates a class, after its [, to an expression that matches one character. Intersections become lookaheads.</summary>
+    /// <summary>
+    /// Translates a class, after its [, to an expression that matches one character. Intersections become lookaheads.
+    /// </summary>
     private string TranslateClass(int depth)
     {
         if (depth > MaxDepth)
@@ -561,7 +573,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return isIntersection || isClassEnd;
     }
 
-    private bool IsPosixClassNext() => IsNext("[:") && pattern.IndexOf(":]", _position + 2, StringComparison.Ordinal) > 0;
+    private bool IsPosixClassNext() =>
+        IsNext("[:") && pattern.IndexOf(":]", _position + 2, StringComparison.Ordinal) > 0;
 
     /// <summary>In a class, <c>\b</c> is a backspace.</summary>
     private int? ReadClassCharacter() => TrySkip(@"\b") ? '\b' : ReadCharacter();
@@ -585,7 +598,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
     }
 
-    /// <returns>Null if no range follows. A hyphen before the end of the class, or before another class, is a plain character.</returns>
+    /// <returns>
+    /// Null if no range follows. A hyphen before the end of the class, or before another class, is a plain character.
+    /// </returns>
     private int? ReadRangeEnd()
     {
         var start = _position;
@@ -602,7 +617,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return null;
     }
 
-    /// <summary>Makes a class of .NET that includes surrogates, such as <c>[^a]</c>, match a surrogate pair as one character.</summary>
+    /// <summary>
+    /// Makes a class of .NET that includes surrogates, such as <c>[^a]</c>, match a surrogate pair as one character.
+    /// </summary>
     private string MatchWholeCodePoint(string members)
     {
         if (!isExact || dialect == RegexDialect.JavaScript || !Regex.IsMatch("\uD83D", members))
@@ -612,7 +629,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
         if (_isJava)
         {
-            // Java also matches a surrogate that stands alone. That needs an atomic group, which the linear engine lacks.
+            // Java also matches a surrogate that stands alone. That needs an atomic group, which the linear engine
+            // lacks.
             return $@"(?>{SurrogatePair}|{members}(?<!{SurrogatePair}))";
         }
 

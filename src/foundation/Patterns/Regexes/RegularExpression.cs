@@ -44,7 +44,9 @@ public sealed class RegularExpression
     /// <summary>The number of groups, not counting the whole match.</summary>
     public int Groups => _groupNames.Count - 1;
 
-    /// <summary>Whether the time to match an ASCII text is proportional to its length. Java's patterns always backtrack.</summary>
+    /// <summary>
+    /// Whether the time to match an ASCII text is proportional to its length. Java's patterns always backtrack.
+    /// </summary>
     public bool IsLinear => _fastRegex.Options.HasFlag(RegexOptions.NonBacktracking);
 
     /// <summary>In RE2, whose texts are UTF-8, half of a surrogate pair counts as the replacement character.</summary>
@@ -64,9 +66,13 @@ public sealed class RegularExpression
 
     /// <summary>Replaces the matches in a text, from the left.</summary>
     /// <param name="count">The most matches to replace; -1 for all.</param>
-    public string Replace(string text, MatchEvaluator replace, int count = -1) => SelectRegex(text).Replace(text, replace, count);
+    public string Replace(string text, MatchEvaluator replace, int count = -1) =>
+        SelectRegex(text).Replace(text, replace, count);
 
-    /// <summary>Fills in a replacement in Java's syntax: $1 and ${name} refer to groups, and a backslash escapes the next character.</summary>
+    /// <summary>
+    /// Fills in a replacement in Java's syntax: $1 and ${name} refer to groups, and a backslash escapes the next
+    /// character.
+    /// </summary>
     /// <param name="match">A match of this expression, or <see cref="Match.Empty"/> to check the replacement.</param>
     /// <exception cref="FormatException">The replacement is invalid.</exception>
     public string Expand(string replacement, Match match)
@@ -113,7 +119,9 @@ public sealed class RegularExpression
         return _exactRegex;
     }
 
-    /// <summary>The exact translation is slower, and gives other results only for texts with these characters.</summary>
+    /// <summary>
+    /// The exact translation is slower, and gives other results only for texts with these characters.
+    /// </summary>
     private bool NeedsExactTranslation(string text)
     {
         var span = text.AsSpan();
@@ -153,7 +161,9 @@ public sealed class RegularExpression
         }
     }
 
-    /// <param name="position">On entry, the index of the $; on return, the index of the last character of the group reference.</param>
+    /// <param name="position">
+    /// On entry, the index of the $; on return, the index of the last character of the group reference.
+    /// </param>
     private int ReadGroupReference(string replacement, ref int position)
     {
         var startsName = position + 1 < replacement.Length && replacement[position + 1] == '{';
@@ -173,7 +183,8 @@ public sealed class RegularExpression
 
         if (position + 1 >= replacement.Length || !char.IsAsciiDigit(replacement[position + 1]))
         {
-            throw new FormatException("A $ in a replacement needs the number or {name} of a group behind it, or a backslash before it.");
+            throw new FormatException(
+                "A $ in a replacement needs the number or {name} of a group behind it, or a backslash before it.");
         }
 
         position++;

@@ -24,11 +24,14 @@ internal static class Causes
         return Any(error.InnerException, matches);
     }
 
-    /// <summary>Whether memory has run out. This is not the record's fault, so no record may be skipped because of it.</summary>
+    /// <summary>
+    /// Whether memory has run out. This is not the record's fault, so no record may be skipped because of it.
+    /// </summary>
     /// <remarks>
-    /// A decoder that trusts a damaged length may ask for an array that no machine can hold. .NET throws the same exception then, and only
-    /// its message differs.
+    /// A decoder that trusts a damaged length may ask for an array that no machine can hold. .NET throws the same
+    /// exception then, and only its message differs.
     /// </remarks>
     public static bool IsOutOfMemory(Exception? error) =>
-        Any(error, static cause => cause is OutOfMemoryException && !cause.Message.StartsWith("Array dimensions", StringComparison.Ordinal));
+        Any(error, static cause =>
+            cause is OutOfMemoryException && !cause.Message.StartsWith("Array dimensions", StringComparison.Ordinal));
 }

@@ -3,7 +3,9 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Model;
 
-/// <summary>Assertions that run in tests and simulations. Those are Release builds, from which <c>Debug.Assert</c> is removed.</summary>
+/// <summary>
+/// Assertions that run in tests and simulations. Those are Release builds, from which <c>Debug.Assert</c> is removed.
+/// </summary>
 /// <remarks>
 /// A class states its invariants in one method, and calls it as <c>if (Invariant.Enabled) CheckInvariants();</c>.
 /// The JIT compiler treats <see cref="Enabled"/> as a constant, so that call costs nothing in production.
@@ -11,7 +13,10 @@ namespace Milena.Model;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Invariant
 {
-    /// <summary>The environment variable for nodes that tests start. A node would report the prefix <c>MILENA_</c> as an unknown setting.</summary>
+    /// <summary>
+    /// The environment variable for nodes that tests start. A node would report the prefix <c>MILENA_</c> as an unknown
+    /// setting.
+    /// </summary>
     public const string Variable = "CHECK_MILENA_INVARIANTS";
 
     /// <summary>
@@ -19,10 +24,15 @@ public static class Invariant
     /// or when <see cref="Variable"/> is <c>1</c>.
     /// </summary>
     public static readonly bool Enabled =
-        (AppContext.TryGetSwitch("Milena.CheckInvariants", out var isOn) && isOn) || Environment.GetEnvironmentVariable(Variable) == "1";
+        (AppContext.TryGetSwitch("Milena.CheckInvariants", out var isOn) && isOn)
+            || Environment.GetEnvironmentVariable(Variable) == "1";
 
-    /// <summary>Ends the process if <paramref name="holds"/> is false, and prints the condition and the call stack.</summary>
-    /// <remarks>An exception would not do: a supervisor would restart the actor that threw it, and the test would pass.</remarks>
+    /// <summary>
+    /// Ends the process if <paramref name="holds"/> is false, and prints the condition and the call stack.
+    /// </summary>
+    /// <remarks>
+    /// An exception would not do: a supervisor would restart the actor that threw it, and the test would pass.
+    /// </remarks>
     public static void Check(bool holds, [CallerArgumentExpression(nameof(holds))] string condition = "")
     {
         if (!holds)

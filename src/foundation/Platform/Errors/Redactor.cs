@@ -4,7 +4,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Platform;
 
-/// <summary>Recognizes secrets among settings, and takes them out of messages, which servers may quote them in. Thread-safe.</summary>
+/// <summary>
+/// Recognizes secrets among settings, and takes them out of messages, which servers may quote them in. Thread-safe.
+/// </summary>
 /// <param name="placeholder">What is shown in place of a secret.</param>
 internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
 {
@@ -21,7 +23,9 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     /// <summary>The longest first, because one may contain another.</summary>
     private ImmutableArray<string> _knownSecrets = [];
 
-    /// <summary>Whether the name or the value of a setting indicates a secret. A reference such as <c>${env:KEY}</c> is none.</summary>
+    /// <summary>
+    /// Whether the name or the value of a setting indicates a secret. A reference such as <c>${env:KEY}</c> is none.
+    /// </summary>
     /// <param name="name">The setting's name.</param>
     /// <param name="value">Null for none.</param>
     /// <param name="isDeclared">Whether the setting's definition calls it a password.</param>
@@ -40,12 +44,15 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
         return IsSecretName(name) && !bool.TryParse(value, out _);
     }
 
-    public static bool IsSecretName(string name) => SecretNamePattern().IsMatch(name) && !HarmlessSuffixPattern().IsMatch(name);
+    public static bool IsSecretName(string name) =>
+        SecretNamePattern().IsMatch(name) && !HarmlessSuffixPattern().IsMatch(name);
 
     /// <summary>Whether a value is what an output shows in place of a secret.</summary>
     public static bool IsPlaceholder(string? value) => value is Hidden or HiddenInPlans or HiddenInConsole;
 
-    /// <summary>A setting's value as outputs show it. It is hidden whole, because the end of a secret within it is only a guess.</summary>
+    /// <summary>
+    /// A setting's value as outputs show it. It is hidden whole, because the end of a secret within it is only a guess.
+    /// </summary>
     [return: NotNullIfNotNull(nameof(value))]
     public static string? Shown(string name, string? value) => IsSecret(name, value) ? Hidden : value;
 
@@ -57,20 +64,31 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
             return;
         }
 
-        var found = EmbeddedSecretPattern().Matches(secret).Select(match => match.Value[match.Groups["before"].Length..].Trim(' ', '"', '\''))
-            // Braces may quote the secret. A bar, an ampersand or a space may belong to it, or begin the next header or setting.
-            .SelectMany(part => new[] { part, part.Split('|')[0], part.Split('&')[0], part.Split(' ')[0], part.Trim('{', '}') })
+        var found = EmbeddedSecretPattern()
+            .Matches(secret)
+            .Select(match => match.Value[match.Groups["before"].Length..].Trim(' ', '"', '\''))
+            // Braces may quote the secret. A bar, an ampersand or a space may belong to it, or begin the next header or
+            // setting.
+            .SelectMany(
+                part => new[] { part, part.Split('|')[0], part.Split('&')[0], part.Split(' ')[0], part.Trim('{', '}') })
             .Append(secret.Trim())
             .SelectMany(text => new[] { text, Uri.EscapeDataString(text), Uri.UnescapeDataString(text) })
             .Where(text => text.Length >= ShortestHidden)
             .ToList();
-        ImmutableInterlocked.Update(ref _knownSecrets, known => [.. known.Union(found).OrderByDescending(text => text.Length)]);
+        ImmutableInterlocked.Update(
+            ref _knownSecrets, known => [.. known.Union(found).OrderByDescending(text => text.Length)]);
     }
 
-    /// <summary>The text without the secrets that were added, and without what looks like a password in a URL or a list of settings.</summary>
+    /// <summary>
+    /// The text without the secrets that were added, and without what looks like a password in a URL or a list of
+    /// settings.
+    /// </summary>
     public string Hide(string text) => EmbeddedSecretPattern().Replace(HideKnown(text), "${before}" + placeholder);
 
-    /// <summary>The text without the secrets that were added. Fast enough for each record, and leaves examples in a message as they are.</summary>
+    /// <summary>
+    /// The text without the secrets that were added. Fast enough for each record, and leaves examples in a message as
+    /// they are.
+    /// </summary>
     public string HideKnown(string text) =>
         _knownSecrets.Aggregate(text, (rest, secret) => rest.Replace(secret, placeholder, StringComparison.Ordinal));
 
@@ -81,14 +99,16 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     private static partial Regex SecretNamePattern();
 
     [GeneratedRegex(
-        @"[._](url|uri|location|path|type|source|class|provider|method|ms|mode|property|tokenkeypath|seconds|algorithm)$", RegexOptions.IgnoreCase)]
+        @"[._](url|uri|location|path|type|source|class|provider|method|ms|mode|property|tokenkeypath|seconds|algorithm)$",
+        RegexOptions.IgnoreCase)]
     private static partial Regex HarmlessSuffixPattern();
 
     [GeneratedRegex(@"^(\$\{[^:{}]+:[^{}]+\}:?)+\z")]
     private static partial Regex ProviderReferencePattern();
 
     /// <summary>
-    /// A secret within a URL, a connection string, JSON, SQL, a header or a PEM block. The group <c>before</c> is the text that announces it.
+    /// A secret within a URL, a connection string, JSON, SQL, a header or a PEM block. The group <c>before</c> is the
+    /// text that announces it.
     /// </summary>
     /// <remarks>Errors quote records of any size, so a search for an end that may be missing needs a bound.</remarks>
     [GeneratedRegex(

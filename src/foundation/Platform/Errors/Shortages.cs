@@ -17,7 +17,9 @@ internal enum Shortage
     FileInUse,
 }
 
-/// <summary>Tells errors that pass by themselves from those of a broken disk or a bug. A shortage fails one operation.</summary>
+/// <summary>
+/// Tells errors that pass by themselves from those of a broken disk or a bug. A shortage fails one operation.
+/// </summary>
 internal static class Shortages
 {
     /// <summary>The <c>HResult</c> of Windows' ERROR_SHARING_VIOLATION.</summary>

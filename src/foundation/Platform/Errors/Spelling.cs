@@ -10,15 +10,19 @@ internal static class Spelling
     private const int MinLength = 3;
 
     /// <summary>A sentence with a blank before it, to follow an error; empty if no name is near.</summary>
-    public static string Suggest(string typed, IEnumerable<string> known) => Nearest(typed, known) is { } name ? $" Did you mean '{name}'?" : "";
+    public static string Suggest(string typed, IEnumerable<string> known) =>
+        Nearest(typed, known) is { } name ? $" Did you mean '{name}'?" : "";
 
-    /// <summary>The name that was mistyped; or else one that was shortened or lengthened, or has words more or less.</summary>
+    /// <summary>
+    /// The name that was mistyped; or else one that was shortened or lengthened, or has words more or less.
+    /// </summary>
     /// <returns>Null if no name is near.</returns>
     public static string? Nearest(string typed, IEnumerable<string> known)
     {
         var names = known.ToList();
         var text = Normalize(typed);
-        return FindMistyped(typed, names) ?? FindClosestName(text, names.Where(name => Overlaps(text, Normalize(name))));
+        return FindMistyped(typed, names)
+            ?? FindClosestName(text, names.Where(name => Overlaps(text, Normalize(name))));
     }
 
     /// <summary>The name from which a text differs in at most a third of its letters, and at most three.</summary>
@@ -29,7 +33,9 @@ internal static class Spelling
         return FindClosestName(text, known.Where(name => IsMistyped(text, Normalize(name))));
     }
 
-    /// <summary>How many letters must be added, removed, replaced, or swapped with a neighbour, to make one text of the other.</summary>
+    /// <summary>
+    /// How many letters must be added, removed, replaced, or swapped with a neighbour, to make one text of the other.
+    /// </summary>
     public static int Distance(string first, string second)
     {
         var edits = new int[first.Length + 1, second.Length + 1];
@@ -59,7 +65,9 @@ internal static class Spelling
     }
 
     private static string? FindClosestName(string text, IEnumerable<string> names) =>
-        names.OrderBy(name => Distance(text, Normalize(name))).ThenBy(name => name, StringComparer.Ordinal).FirstOrDefault();
+        names.OrderBy(name => Distance(text, Normalize(name)))
+            .ThenBy(name => name, StringComparer.Ordinal)
+            .FirstOrDefault();
 
     private static bool IsMistyped(string text, string name)
     {
@@ -76,8 +84,10 @@ internal static class Spelling
             return false;
         }
 
-        return longer.StartsWith(shorter, StringComparison.Ordinal) || !shorter.Split('.').Except(longer.Split('.')).Any();
+        return longer.StartsWith(shorter, StringComparison.Ordinal)
+            || !shorter.Split('.').Except(longer.Split('.')).Any();
     }
 
-    private static string Normalize(string name) => name.ToLowerInvariant().Replace('-', '.').Replace('_', '.').Replace(' ', '.').Trim('.');
+    private static string Normalize(string name) =>
+        name.ToLowerInvariant().Replace('-', '.').Replace('_', '.').Replace(' ', '.').Trim('.');
 }

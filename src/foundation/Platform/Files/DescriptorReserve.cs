@@ -10,9 +10,12 @@ internal interface IDescriptorOwner
     void ReportShortage();
 }
 
-/// <summary>Keeps some file descriptors free: idle log files close, and then new connections wait. Thread-safe.</summary>
+/// <summary>
+/// Keeps some file descriptors free: idle log files close, and then new connections wait. Thread-safe.
+/// </summary>
 /// <remarks>
-/// .NET needs descriptors to start a thread, keeps two for each assembly, and never again tries to load an assembly that it could not open.
+/// .NET needs descriptors to start a thread, keeps two for each assembly, and never again tries to load an assembly
+/// that it could not open.
 /// </remarks>
 internal static class DescriptorReserve
 {

@@ -11,7 +11,10 @@ internal static partial class DescriptorTable
     /// <summary>F_GETFD, which fails only for a descriptor that is not open.</summary>
     private const int GetFlags = 1;
 
-    /// <summary>The limit in force. The runtime raises it to <c>ulimit -Hn</c>, and an operator can change it while the process runs.</summary>
+    /// <summary>
+    /// The limit in force. The runtime raises it to <c>ulimit -Hn</c>, and an operator can change it while the process
+    /// runs.
+    /// </summary>
     public static int ReadLimit()
     {
         if (OperatingSystem.IsWindows())

@@ -11,5 +11,6 @@ public static class DiskReserve
 
     /// <summary>The bytes that are kept free on a disk of this size.</summary>
     /// <param name="setting">The value of <see cref="Setting"/>.</param>
-    public static long Of(long setting, long diskBytes) => setting >= 0 ? setting : Math.Min(DefaultMax, diskBytes / ShareByDefault);
+    public static long Of(long setting, long diskBytes) =>
+        setting >= 0 ? setting : Math.Min(DefaultMax, diskBytes / ShareByDefault);
 }

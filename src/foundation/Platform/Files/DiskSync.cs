@@ -5,8 +5,9 @@ namespace Milena.Platform;
 
 /// <summary>Makes files and their names survive a power cut.</summary>
 /// <remarks>
-/// On Unix, the runtime's <c>Flush(flushToDisk: true)</c> returns normally when the sync fails, and it cannot sync a folder. A failed sync never
-/// counts as a passing shortage, even on a full disk: the system may have dropped the bytes, and a second sync would succeed without them.
+/// On Unix, the runtime's <c>Flush(flushToDisk: true)</c> returns normally when the sync fails, and it cannot sync a
+/// folder. A failed sync never counts as a passing shortage, even on a full disk: the system may have dropped the
+/// bytes, and a second sync would succeed without them.
 /// </remarks>
 internal static partial class DiskSync
 {
@@ -57,7 +58,8 @@ internal static partial class DiskSync
             var error = Marshal.GetLastPInvokeError();
             if (error != Interrupted)
             {
-                throw new IOException($"Cannot open the folder '{path}' to sync it: {Marshal.GetPInvokeErrorMessage(error)}.", error);
+                throw new IOException(
+                    $"Cannot open the folder '{path}' to sync it: {Marshal.GetPInvokeErrorMessage(error)}.", error);
             }
 
             descriptor = Open(path, ReadOnly);
@@ -84,9 +86,13 @@ internal static partial class DiskSync
         }
     }
 
-    private static int SyncContent(SafeFileHandle file) => OperatingSystem.IsLinux() ? SyncData(file) : SyncToMedium(file);
+    private static int SyncContent(SafeFileHandle file) =>
+        OperatingSystem.IsLinux() ? SyncData(file) : SyncToMedium(file);
 
-    /// <summary>On macOS, <c>fsync</c> leaves the bytes in the drive's cache. It serves only file systems that lack the full sync.</summary>
+    /// <summary>
+    /// On macOS, <c>fsync</c> leaves the bytes in the drive's cache. It serves only file systems that lack the full
+    /// sync.
+    /// </summary>
     private static int SyncToMedium(SafeFileHandle file)
     {
         if (!OperatingSystem.IsMacOS())
@@ -95,7 +101,8 @@ internal static partial class DiskSync
         }
 
         var result = Control(file, FullSync);
-        var isUnsupported = result != 0 && Marshal.GetLastPInvokeError() is InvalidArgument or NoSuchControl or NotSupported;
+        var isUnsupported = result != 0
+            && Marshal.GetLastPInvokeError() is InvalidArgument or NoSuchControl or NotSupported;
         return isUnsupported ? Sync(file) : result;
     }
 

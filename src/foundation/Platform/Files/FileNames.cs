@@ -6,8 +6,8 @@ namespace Milena.Platform;
 
 /// <summary>Turns names that users choose into names of files and folders.</summary>
 /// <remarks>
-/// By default, Windows and macOS ignore case, and macOS also the Unicode form. Windows forbids some characters, drops a final dot or space, and takes
-/// names such as <c>con</c> and <c>nul.txt</c> for devices.
+/// By default, Windows and macOS ignore case, and macOS also the Unicode form. Windows forbids some characters, drops a
+/// final dot or space, and takes names such as <c>con</c> and <c>nul.txt</c> for devices.
 /// </remarks>
 internal static class FileNames
 {
@@ -16,21 +16,26 @@ internal static class FileNames
     private const int MaxReadableLength = 64;
     private const int HashBytes = 12;
 
-    private static readonly SearchValues<char> PlainCharacters = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789._-");
+    private static readonly SearchValues<char> PlainCharacters = SearchValues.Create(
+        "abcdefghijklmnopqrstuvwxyz0123456789._-");
 
     /// <summary>
-    /// A name that is valid on every system, and that no system confuses with the result for another name. Plain names in lower case stay as
-    /// they are; others become their beginning, a plus sign and a hash.
+    /// A name that is valid on every system, and that no system confuses with the result for another name. Plain names
+    /// in lower case stay as they are; others become their beginning, a plus sign and a hash.
     /// </summary>
     public static string ToPortable(string name) => IsPlain(name) ? name : ToHashed(name);
 
-    /// <summary>On Windows, puts an underscore before the name of a device. For files that stay on this machine.</summary>
-    public static string AvoidDevice(string name) => OperatingSystem.IsWindows() && IsWindowsDevice(name) ? $"_{name}" : name;
+    /// <summary>
+    /// On Windows, puts an underscore before the name of a device. For files that stay on this machine.
+    /// </summary>
+    public static string AvoidDevice(string name) =>
+        OperatingSystem.IsWindows() && IsWindowsDevice(name) ? $"_{name}" : name;
 
     /// <summary>As <see cref="ToPortable"/>, but a plain name gets a hash too.</summary>
     public static string ToHashed(string name)
     {
-        var readable = name.Take(MaxReadableLength).Select(character => char.IsAsciiLetterOrDigit(character) || character == '-' ? character : '_');
+        var readable = name.Take(MaxReadableLength)
+            .Select(character => char.IsAsciiLetterOrDigit(character) || character == '-' ? character : '_');
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, HashBytes);
         return $"{string.Concat(readable)}+{Convert.ToHexStringLower(hash)}";
     }

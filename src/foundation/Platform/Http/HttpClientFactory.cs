@@ -11,7 +11,8 @@ internal static class HttpClientFactory
         CreateClient(CreateHandler(handlerOptions), options);
 
     /// <summary>Creates a client on a handler that is shared, wrapped, or supplied by an application.</summary>
-    public static HttpClient CreateClient(HttpMessageHandler handler, HttpClientOptions options, bool disposeHandler = true)
+    public static HttpClient CreateClient(
+        HttpMessageHandler handler, HttpClientOptions options, bool disposeHandler = true)
     {
         return new HttpClient(handler, disposeHandler)
         {

@@ -18,7 +18,9 @@ internal sealed record HttpHandlerOptions
 
     public IWebProxy? Proxy { get; init; }
 
-    /// <summary>Whether the system's proxy, such as <c>HTTPS_PROXY</c>, applies if <see cref="Proxy"/> is null.</summary>
+    /// <summary>
+    /// Whether the system's proxy, such as <c>HTTPS_PROXY</c>, applies if <see cref="Proxy"/> is null.
+    /// </summary>
     public bool UsesSystemProxy { get; init; } = true;
 
     /// <summary>Off by default, because a redirect can repeat secrets in headers or the body at another host.</summary>

@@ -5,9 +5,9 @@ namespace Milena.Platform;
 
 /// <summary>The pool for buffers whose size a peer decides: requests, responses and record batches.</summary>
 /// <remarks>
-/// .NET's shared pool keeps an array of each size for each thread, and dozens for each core, even while other allocations run out of memory.
-/// So it serves only small arrays. Medium ones are kept within a share of the heap. At most <see cref="MaxLarge"/> larger arrays are kept,
-/// by weak references that the garbage collector can clear.
+/// .NET's shared pool keeps an array of each size for each thread, and dozens for each core, even while other
+/// allocations run out of memory. So it serves only small arrays. Medium ones are kept within a share of the heap. At
+/// most <see cref="MaxLarge"/> larger arrays are kept, by weak references that the garbage collector can clear.
 /// </remarks>
 internal static class BytePool
 {
@@ -17,7 +17,8 @@ internal static class BytePool
 
     private static readonly MediumBuffers Medium = new(maxBytes: ServiceMemory.HeapBytes / 16, TimeProvider.System);
     private static readonly Lock Gate = new();
-    private static readonly WeakReference<byte[]?>[] Large = [.. Enumerable.Range(0, MaxLarge).Select(_ => new WeakReference<byte[]?>(null))];
+    private static readonly WeakReference<byte[]?>[] Large =
+        [.. Enumerable.Range(0, MaxLarge).Select(_ => new WeakReference<byte[]?>(null))];
 
     public static byte[] Rent(int minimumLength)
     {
@@ -36,7 +37,9 @@ internal static class BytePool
             foreach (var slot in Large)
             {
                 // Skip a much larger array: the caller's memory limits would not count the excess.
-                if (slot.TryGetTarget(out var array) && array.Length >= minimumLength && array.Length / 2 <= minimumLength)
+                if (slot.TryGetTarget(out var array)
+                    && array.Length >= minimumLength
+                    && array.Length / 2 <= minimumLength)
                 {
                     slot.SetTarget(null);
                     return array;
@@ -46,7 +49,8 @@ internal static class BytePool
 
         // Round up to whole steps, so that the array fits the next message of about this size.
         var steps = ((long)minimumLength + MaxMediumBytes - 1) / MaxMediumBytes;
-        return GC.AllocateUninitializedArray<byte>((int)Math.Max(minimumLength, Math.Min(Array.MaxLength, steps * MaxMediumBytes)));
+        return GC.AllocateUninitializedArray<byte>(
+            (int)Math.Max(minimumLength, Math.Min(Array.MaxLength, steps * MaxMediumBytes)));
     }
 
     public static void Return(byte[] array)

@@ -2,8 +2,12 @@ using System.Numerics;
 
 namespace Milena.Platform;
 
-/// <summary>Free arrays in sizes that are powers of two, shared by all threads. Frees those that stay unused. Thread-safe.</summary>
-/// <param name="maxBytes">The limit of all free arrays together. Threads that return arrays at the same moment may pass it by one each.</param>
+/// <summary>
+/// Free arrays in sizes that are powers of two, shared by all threads. Frees those that stay unused. Thread-safe.
+/// </summary>
+/// <param name="maxBytes">
+/// The limit of all free arrays together. Threads that return arrays at the same moment may pass it by one each.
+/// </param>
 internal sealed class MediumBuffers(long maxBytes, TimeProvider time)
 {
     public static readonly TimeSpan TrimInterval = TimeSpan.FromSeconds(30);

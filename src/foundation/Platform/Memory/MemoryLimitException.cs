@@ -1,7 +1,8 @@
 namespace Milena.Model;
 
 /// <summary>A statement, request or task needs more memory than <see cref="ServiceMemory"/> has left.</summary>
-public sealed class MemoryLimitException(string owner, long neededBytes, long maxBytes) : Exception(FormatMessage(owner, neededBytes, maxBytes))
+public sealed class MemoryLimitException(string owner, long neededBytes, long maxBytes)
+    : Exception(FormatMessage(owner, neededBytes, maxBytes))
 {
     /// <summary>Whether the bytes would fit if other work released its memory.</summary>
     public bool IsRetriable { get; } = neededBytes <= maxBytes;

@@ -1,6 +1,8 @@
 namespace Milena.Model;
 
-/// <summary>The part of <see cref="ServiceMemory"/> that one statement, request or task holds until it is disposed. Thread-safe.</summary>
+/// <summary>
+/// The part of <see cref="ServiceMemory"/> that one statement, request or task holds until it is disposed. Thread-safe.
+/// </summary>
 public sealed class MemoryReservation : IDisposable
 {
     private const int MinBufferBytes = 256 << 10;
@@ -20,7 +22,10 @@ public sealed class MemoryReservation : IDisposable
     /// <summary>The bytes that are reserved now.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Whether a buffer must drain before it takes more. A nearly empty one never has to, so its owner waits for no other work.</summary>
+    /// <summary>
+    /// Whether a buffer must drain before it takes more. A nearly empty one never has to, so its owner waits for no
+    /// other work.
+    /// </summary>
     internal bool IsBufferFull => Bytes >= MinBufferBytes && _memory.IsShort;
 
     /// <summary>Reserves more bytes.</summary>
@@ -74,7 +79,10 @@ public sealed class MemoryReservation : IDisposable
         }
     }
 
-    /// <summary>Reserves bytes even above the limit, for a buffer that must lose nothing. Its owner heeds <see cref="IsBufferFull"/>.</summary>
+    /// <summary>
+    /// Reserves bytes even above the limit, for a buffer that must lose nothing. Its owner heeds
+    /// <see cref="IsBufferFull"/>.
+    /// </summary>
     internal void Overdraw(long bytes)
     {
         lock (_gate)

@@ -1,7 +1,13 @@
 namespace Milena.Model;
 
-/// <summary>The memory budget of all services above the broker: SQL, Connect, REST proxy, schema registry and console. Thread-safe.</summary>
-/// <remarks>A service reserves memory before it allocates it, because a full heap fails whichever thread allocates next, also the broker's.</remarks>
+/// <summary>
+/// The memory budget of all services above the broker: SQL, Connect, REST proxy, schema registry and console.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// A service reserves memory before it allocates it, because a full heap fails whichever thread allocates next, also
+/// the broker's.
+/// </remarks>
 public sealed class ServiceMemory(long maxBytes)
 {
     /// <summary>The setting for <see cref="MaxBytes"/>, which errors name.</summary>
@@ -21,10 +27,15 @@ public sealed class ServiceMemory(long maxBytes)
     /// <summary>The size of the budget. Lowering it does not revoke reservations.</summary>
     public long MaxBytes { get; set; } = maxBytes;
 
-    /// <summary>The sum of all reservations. The minimal buffers of producers and consumers may take it above the limit.</summary>
+    /// <summary>
+    /// The sum of all reservations. The minimal buffers of producers and consumers may take it above the limit.
+    /// </summary>
     public long ReservedBytes => Volatile.Read(ref _reservedBytes);
 
-    /// <summary>How much buffers may still grow. They leave half of the budget to statements and requests, which cannot make do with less.</summary>
+    /// <summary>
+    /// How much buffers may still grow. They leave half of the budget to statements and requests, which cannot make do
+    /// with less.
+    /// </summary>
     internal long SpareBufferBytes => Math.Max(0, (MaxBytes / 2) - ReservedBytes);
 
     /// <summary>Whether buffers should keep to their minimum.</summary>

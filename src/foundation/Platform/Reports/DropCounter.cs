@@ -3,7 +3,9 @@ using Milena.Model;
 namespace Milena.Platform;
 
 /// <summary>Counts the records that a query or task reads and drops. Thread-safe.</summary>
-/// <param name="earlier">What an earlier owner of the work has counted. Its total and its last cause are continued.</param>
+/// <param name="earlier">
+/// What an earlier owner of the work has counted. Its total and its last cause are continued.
+/// </param>
 internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
 {
     /// <summary>A cause may quote a whole record, and must fit into a status.</summary>
@@ -12,7 +14,9 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
     private readonly Lock _lock = new();
     private readonly long _startedAt = time.GetTimestamp();
 
-    /// <summary>The counts of the minutes of <see cref="DropReport.Window"/> and of the current one, oldest first.</summary>
+    /// <summary>
+    /// The counts of the minutes of <see cref="DropReport.Window"/> and of the current one, oldest first.
+    /// </summary>
     private readonly Queue<Minute> _minutes = [];
     private Minute? _current;
     private long _total = earlier?.Total ?? 0;
@@ -29,7 +33,9 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
         }
     }
 
-    /// <returns>Whether the total has reached another power of two. Logging only then keeps a bad topic from filling the log.</returns>
+    /// <returns>
+    /// Whether the total has reached another power of two. Logging only then keeps a bad topic from filling the log.
+    /// </returns>
     public bool AddDropped(DropCause cause, long count = 1)
     {
         if (count <= 0)
@@ -68,7 +74,8 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
         lock (_lock)
         {
             AdvanceToCurrentMinute();
-            return new DropReport(_total, _minutes.Sum(minute => minute.Dropped), _minutes.Sum(minute => minute.Read), _last);
+            return new DropReport(
+                _total, _minutes.Sum(minute => minute.Dropped), _minutes.Sum(minute => minute.Read), _last);
         }
     }
 

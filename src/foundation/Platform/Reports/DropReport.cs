@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace Milena.Model;
 
-/// <summary>The records that a query or a connector's task has dropped: the member <c>droppedRecords</c> of its status.</summary>
+/// <summary>
+/// The records that a query or a connector's task has dropped: the member <c>droppedRecords</c> of its status.
+/// </summary>
 /// <param name="Total">All that were counted.</param>
 /// <param name="Recent">Those within <see cref="Window"/>.</param>
 /// <param name="RecentRead">The records that were read within <see cref="Window"/>, with the dropped ones.</param>
@@ -49,7 +51,13 @@ public sealed record DropReport(long Total, long Recent, long RecentRead, DropCa
 /// <param name="Position">Where a record of another system is, such as a file and a line.</param>
 /// <param name="Timestamp">When it was dropped, in UTC milliseconds since 1970.</param>
 public sealed record DropCause(
-    string Cause, string? Field = null, string? Topic = null, int? Partition = null, long? Offset = null, string? Position = null, long Timestamp = 0)
+    string Cause,
+    string? Field = null,
+    string? Topic = null,
+    int? Partition = null,
+    long? Offset = null,
+    string? Position = null,
+    long Timestamp = 0)
 {
     /// <summary>Part of the cause of records that retention or a user has deleted.</summary>
     internal const string Deleted = "it was deleted before it was read";
@@ -63,17 +71,21 @@ public sealed record DropCause(
             return null;
         }
 
-        var cause = string.Create(CultureInfo.InvariantCulture, $"{Deleted}, and reading went on at offset {nextOffset}");
+        var cause = string.Create(
+            CultureInfo.InvariantCulture, $"{Deleted}, and reading went on at offset {nextOffset}");
         return new DropCause(cause, Topic: topic, Partition: partition, Offset: offset);
     }
 
-    /// <summary>A sentence such as <c>topic orders, partition 0, offset 7, field TOTAL: its value cannot be read as INTEGER.</c></summary>
+    /// <summary>
+    /// A sentence such as <c>topic orders, partition 0, offset 7, field TOTAL: its value cannot be read as INTEGER.</c>
+    /// </summary>
     public override string ToString()
     {
         var parts = new List<string>();
         if (Topic is not null)
         {
-            parts.Add(string.Create(CultureInfo.InvariantCulture, $"topic {Topic}, partition {Partition}, offset {Offset}"));
+            parts.Add(
+                string.Create(CultureInfo.InvariantCulture, $"topic {Topic}, partition {Partition}, offset {Offset}"));
         }
         else if (Position is not null)
         {

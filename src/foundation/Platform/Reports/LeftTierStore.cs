@@ -1,7 +1,8 @@
 namespace Milena.Model;
 
 /// <summary>
-/// A former tiered storage that still holds records of the cluster's topics, although the brokers are configured to use another one.
+/// A former tiered storage that still holds records of the cluster's topics, although the brokers are configured to use
+/// another one.
 /// </summary>
 public static class LeftTierStore
 {

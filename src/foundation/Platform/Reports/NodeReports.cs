@@ -3,8 +3,9 @@ using System.Globalization;
 namespace Milena.Model;
 
 /// <summary>
-/// The read-only broker settings in which a node reports, as JSON, what Kafka's protocol has no request for. A client that judges a cluster's health
-/// thus needs one address and one login. They are sent only to clients that ask for them by name.
+/// The read-only broker settings in which a node reports, as JSON, what Kafka's protocol has no request for. A client
+/// that judges a cluster's health thus needs one address and one login. They are sent only to clients that ask for them
+/// by name.
 /// </summary>
 public static class NodeReports
 {
@@ -49,5 +50,6 @@ public static class NodeReports
         return report.Length > 0 ? report : null;
     }
 
-    private static string FormatPieceName(string name, int index) => string.Create(CultureInfo.InvariantCulture, $"{name}.{index}");
+    private static string FormatPieceName(string name, int index) =>
+        string.Create(CultureInfo.InvariantCulture, $"{name}.{index}");
 }

@@ -6,8 +6,12 @@ namespace Milena.Platform;
 /// <summary>127.0.0.1 to whatever reads it as an address; <see cref="ListeningSockets"/> also listens on ::1.</summary>
 internal sealed class BothLoopbacksEndPoint(int port) : IPEndPoint(IPAddress.Loopback, port);
 
-/// <summary>An address that is bound already. <see cref="ListeningSockets.Bind"/> returns its sockets, where connections may wait.</summary>
-internal sealed class BoundEndPoint(ListeningSockets sockets, Task ready) : IPEndPoint(sockets.EndPoint.Address, sockets.EndPoint.Port)
+/// <summary>
+/// An address that is bound already. <see cref="ListeningSockets.Bind"/> returns its sockets, where connections may
+/// wait.
+/// </summary>
+internal sealed class BoundEndPoint(ListeningSockets sockets, Task ready)
+    : IPEndPoint(sockets.EndPoint.Address, sockets.EndPoint.Port)
 {
     public ListeningSockets Sockets => sockets;
 
@@ -15,7 +19,9 @@ internal sealed class BoundEndPoint(ListeningSockets sockets, Task ready) : IPEn
     public Task Ready => ready;
 }
 
-/// <summary>The sockets of one TCP port: one, or two for a <see cref="BothLoopbacksEndPoint"/> on a machine that has ::1.</summary>
+/// <summary>
+/// The sockets of one TCP port: one, or two for a <see cref="BothLoopbacksEndPoint"/> on a machine that has ::1.
+/// </summary>
 internal sealed class ListeningSockets : IDisposable
 {
     /// <summary>How many ports that the system chooses for 127.0.0.1 may turn out to be taken on ::1.</summary>
@@ -39,7 +45,8 @@ internal sealed class ListeningSockets : IDisposable
     public IReadOnlyList<Socket> All => _sockets;
 
     /// <exception cref="SocketException">
-    /// The address cannot be bound. A port that is taken on ::1 alone counts as taken, because clients of localhost would reach the other program.
+    /// The address cannot be bound. A port that is taken on ::1 alone counts as taken, because clients of localhost
+    /// would reach the other program.
     /// </exception>
     public static ListeningSockets Bind(IPEndPoint endPoint, int backlog = int.MaxValue)
     {
@@ -71,14 +78,16 @@ internal sealed class ListeningSockets : IDisposable
             }
             catch (SocketException)
             {
-                // The machine has no ::1. The error depends on whether the kernel lacks IPv6, has it switched off, or a sandbox forbids it.
+                // The machine has no ::1. The error depends on whether the kernel lacks IPv6, has it switched off, or a
+                // sandbox forbids it.
                 return new ListeningSockets(first);
             }
         }
     }
 
     /// <summary>Binds the same addresses and port, after these sockets were closed.</summary>
-    public ListeningSockets BindAgain() => Bind(_sockets.Length > 1 ? new BothLoopbacksEndPoint(EndPoint.Port) : EndPoint);
+    public ListeningSockets BindAgain() =>
+        Bind(_sockets.Length > 1 ? new BothLoopbacksEndPoint(EndPoint.Port) : EndPoint);
 
     /// <summary>The next connection of any socket. Allows one call at a time, each with the same token.</summary>
     public async Task<Socket> AcceptAsync(CancellationToken cancellationToken)
@@ -97,7 +106,9 @@ internal sealed class ListeningSockets : IDisposable
         return await accepted.ConfigureAwait(false);
     }
 
-    /// <summary>Also closes a connection that was accepted and not yet returned, so no <see cref="AcceptAsync"/> may be running.</summary>
+    /// <summary>
+    /// Also closes a connection that was accepted and not yet returned, so no <see cref="AcceptAsync"/> may be running.
+    /// </summary>
     public void Dispose()
     {
         foreach (var socket in _sockets)

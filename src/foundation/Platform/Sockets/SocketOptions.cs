@@ -4,8 +4,8 @@ namespace Milena.Platform;
 
 /// <summary>Sets options that improve a socket, but that it can work without.</summary>
 /// <remarks>
-/// Older systems, sandboxes and emulators lack some options, each with another error. macOS also rejects any option once the peer has reset the
-/// connection, which the next read or write reports anyway.
+/// Older systems, sandboxes and emulators lack some options, each with another error. macOS also rejects any option
+/// once the peer has reset the connection, which the next read or write reports anyway.
 /// </remarks>
 internal static class SocketOptions
 {
@@ -18,9 +18,11 @@ internal static class SocketOptions
     }
 
     /// <summary>Turns Nagle's algorithm off.</summary>
-    public static bool TryDisableDelay(this Socket socket) => socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.NoDelay, 1);
+    public static bool TryDisableDelay(this Socket socket) =>
+        socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.NoDelay, 1);
 
-    public static bool TryEnableKeepAlive(this Socket socket) => socket.TrySetOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1);
+    public static bool TryEnableKeepAlive(this Socket socket) =>
+        socket.TrySetOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1);
 
     /// <returns>False if the system rejects the option or its value.</returns>
     public static bool TrySetOption(this Socket socket, SocketOptionLevel level, SocketOptionName name, int value)

@@ -1,7 +1,12 @@
 namespace Milena.Platform;
 
-/// <summary>Tells any number of waiters that something has changed. While nobody waits, a notification allocates nothing.</summary>
-/// <remarks>The owner changes its state and then calls <see cref="Notify"/>. A waiter takes <see cref="Next"/> and then reads the state.</remarks>
+/// <summary>
+/// Tells any number of waiters that something has changed. While nobody waits, a notification allocates nothing.
+/// </summary>
+/// <remarks>
+/// The owner changes its state and then calls <see cref="Notify"/>. A waiter takes <see cref="Next"/> and then reads
+/// the state.
+/// </remarks>
 internal sealed class ChangeSignal
 {
     private TaskCompletionSource? _next;
@@ -15,7 +20,8 @@ internal sealed class ChangeSignal
 
     public void Notify()
     {
-        // The barrier puts the owner's change before this read. Without a waiter nothing is written, so busy cores do not compete for the field.
+        // The barrier puts the owner's change before this read. Without a waiter nothing is written, so busy cores do
+        // not compete for the field.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _next) is not null)
         {

@@ -1,12 +1,14 @@
 namespace Milena.Platform;
 
 /// <summary>
-/// Starts all workers of .NET's thread pool in advance, so that none inherits the priority of a service thread or meets a shortage of threads.
+/// Starts all workers of .NET's thread pool in advance, so that none inherits the priority of a service thread or meets
+/// a shortage of threads.
 /// </summary>
 /// <remarks>
-/// The pool starts a missing worker on whichever thread queues work. It still decides how many of the workers run; the others sleep. The limit
-/// rises only while all workers stay busy, because blocked workers could otherwise wait for each other forever. It rises only if the system
-/// has threads to give, because .NET ends a process whose pool cannot start a worker.
+/// The pool starts a missing worker on whichever thread queues work. It still decides how many of the workers run; the
+/// others sleep. The limit rises only while all workers stay busy, because blocked workers could otherwise wait for
+/// each other forever. It rises only if the system has threads to give, because .NET ends a process whose pool cannot
+/// start a worker.
 /// </remarks>
 internal static class FixedThreadPool
 {
@@ -23,7 +25,9 @@ internal static class FixedThreadPool
 
     public static bool HasStarted { get; private set; }
 
-    /// <summary>Call it only in a process that belongs to the node. It does nothing on other systems than Linux.</summary>
+    /// <summary>
+    /// Call it only in a process that belongs to the node. It does nothing on other systems than Linux.
+    /// </summary>
     public static void Start()
     {
         if (OperatingSystem.IsLinux() && !HasStarted)
@@ -32,7 +36,9 @@ internal static class FixedThreadPool
         }
     }
 
-    /// <returns>False if threads are short, or the runtime's configuration lets workers end, or fixes the limits of the pool.</returns>
+    /// <returns>
+    /// False if threads are short, or the runtime's configuration lets workers end, or fixes the limits of the pool.
+    /// </returns>
     private static bool TryStart()
     {
         ThreadPool.GetMinThreads(out var min, out var minPorts);

@@ -3,12 +3,15 @@ namespace Milena.Platform;
 /// <summary>Starts threads in a process that may be at its limit. .NET reports that as a lack of memory.</summary>
 internal static class OwnThreads
 {
-    /// <summary>Runs blocking work on a thread of its own, or on the thread pool if the system has none to give.</summary>
+    /// <summary>
+    /// Runs blocking work on a thread of its own, or on the thread pool if the system has none to give.
+    /// </summary>
     public static Task<T> Run<T>(Func<T> work)
     {
         try
         {
-            return Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            return Task.Factory.StartNew(
+                work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
         catch (TaskSchedulerException)
         {
@@ -23,7 +26,9 @@ internal static class OwnThreads
         return true;
     });
 
-    /// <summary>Tries whether so many more threads can run at once. Call it before code that cannot cope with a refusal.</summary>
+    /// <summary>
+    /// Tries whether so many more threads can run at once. Call it before code that cannot cope with a refusal.
+    /// </summary>
     public static bool CanStart(int count)
     {
         using var released = new ManualResetEventSlim(initialState: false, spinCount: 0);

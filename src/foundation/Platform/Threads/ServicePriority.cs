@@ -4,20 +4,24 @@ namespace Milena.Platform;
 
 /// <summary>Lowers the priority of <see cref="ServiceThreads"/>.</summary>
 /// <remarks>
-/// On Linux, a thread inherits the niceness of the thread that starts it, and needs a privilege to lower it. <c>SCHED_RESET_ON_FORK</c> resets
-/// only a negative niceness. So the priority is lowered only in a process that has a <see cref="FixedThreadPool"/>.
+/// On Linux, a thread inherits the niceness of the thread that starts it, and needs a privilege to lower it.
+/// <c>SCHED_RESET_ON_FORK</c> resets only a negative niceness. So the priority is lowered only in a process that has a
+/// <see cref="FixedThreadPool"/>.
 /// </remarks>
 internal static partial class ServicePriority
 {
     /// <summary>
-    /// A third of a normal thread's share. A service thread also collects garbage while all other threads wait, so with a much smaller share, or
-    /// under <c>SCHED_IDLE</c>, other processes could stall the broker.
+    /// A third of a normal thread's share. A service thread also collects garbage while all other threads wait, so with
+    /// a much smaller share, or under <c>SCHED_IDLE</c>, other processes could stall the broker.
     /// </summary>
     private const int AddedNiceness = 5;
 
     private const int MaxNiceness = 19;
 
-    /// <summary>Just above Linux's longest default. Since Linux 6.12, a thread that wakes may preempt a thread with a longer time slice.</summary>
+    /// <summary>
+    /// Just above Linux's longest default. Since Linux 6.12, a thread that wakes may preempt a thread with a longer
+    /// time slice.
+    /// </summary>
     private const ulong SliceNanoseconds = 3_100_000;
 
     private const uint BatchPolicy = 3;
@@ -42,7 +46,13 @@ internal static partial class ServicePriority
         }
 
         var niceness = Math.Min(GetPriority(0, 0) + AddedNiceness, MaxNiceness);
-        var attributes = new Attributes { Size = Attributes.Bytes, Policy = BatchPolicy, Niceness = niceness, Slice = SliceNanoseconds };
+        var attributes = new Attributes
+        {
+            Size = Attributes.Bytes,
+            Policy = BatchPolicy,
+            Niceness = niceness,
+            Slice = SliceNanoseconds,
+        };
         // The numbers of sched_setattr, for which most C libraries have no function.
         int? call = RuntimeInformation.ProcessArchitecture switch
         {

@@ -3,17 +3,22 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Platform;
 
-/// <summary>The threads behind <see cref="ServiceThreads"/>. Short work shares a few of them; long or blocked work keeps one for itself.</summary>
+/// <summary>
+/// The threads behind <see cref="ServiceThreads"/>. Short work shares a few of them; long or blocked work keeps one for
+/// itself.
+/// </summary>
 /// <remarks>
-/// A worker needs a slot to take work. While work waits, the supervisor takes the slots from workers that are busy with long work, and gives them
-/// to other workers. Only the supervisor starts threads, so that each starts with the priority of the process. As on .NET's thread pool, an
-/// exception from a callback ends the process; tasks throw none.
+/// A worker needs a slot to take work. While work waits, the supervisor takes the slots from workers that are busy with
+/// long work, and gives them to other workers. Only the supervisor starts threads, so that each starts with the
+/// priority of the process. As on .NET's thread pool, an exception from a callback ends the process; tasks throw none.
 /// </remarks>
 internal sealed class ServiceThreadPool : SynchronizationContext
 {
     public const string ThreadName = "milena.service";
 
-    /// <summary>Above the connections of all ports together, because each may block a thread until other work has run.</summary>
+    /// <summary>
+    /// Above the connections of all ports together, because each may block a thread until other work has run.
+    /// </summary>
     private const int MaxThreads = 8192;
 
     private static readonly int Slots = Math.Max(4, Environment.ProcessorCount);
@@ -91,7 +96,8 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             Worker? idle;
             lock (_gate)
             {
-                _inSlots.RemoveAll(static worker => !worker.IsWaking && Stopwatch.GetElapsedTime(worker.BusySince) >= LongWork);
+                _inSlots.RemoveAll(
+                    static worker => !worker.IsWaking && Stopwatch.GetElapsedTime(worker.BusySince) >= LongWork);
                 if (_inSlots.Count == Slots || (_idle.Count == 0 && _threads == MaxThreads))
                 {
                     return false;

@@ -1,15 +1,21 @@
 namespace Milena.Platform;
 
-/// <summary>Chooses the threads of the services above the broker, which must not occupy the thread pool of the broker and Akka.</summary>
+/// <summary>
+/// Chooses the threads of the services above the broker, which must not occupy the thread pool of the broker and Akka.
+/// </summary>
 /// <remarks>
-/// Work that starts on a service thread returns to one after each plain <c>await</c>, and may block. <c>Task.Run</c> and
-/// <c>ConfigureAwait(false)</c> lead to the thread pool. Libraries that also run in applications therefore use <see cref="Inherited"/> and
-/// <c>ConfigureAwait(ServiceThreads.IsCurrent)</c>.
+/// Work that starts on a service thread returns to one after each plain <c>await</c>, and may block. <c>Task.Run</c>
+/// and <c>ConfigureAwait(false)</c> lead to the thread pool. Libraries that also run in applications therefore use
+/// <see cref="Inherited"/> and <c>ConfigureAwait(ServiceThreads.IsCurrent)</c>.
 /// </remarks>
 internal static class ServiceThreads
 {
-    /// <summary>Awaits a task without throwing. <see cref="ConfigureAwaitOptions.SuppressThrowing"/> alone continues on the thread pool.</summary>
-    public const ConfigureAwaitOptions SuppressThrowing = ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
+    /// <summary>
+    /// Awaits a task without throwing. <see cref="ConfigureAwaitOptions.SuppressThrowing"/> alone continues on the
+    /// thread pool.
+    /// </summary>
+    public const ConfigureAwaitOptions SuppressThrowing = ConfigureAwaitOptions.SuppressThrowing
+        | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
     private static ServiceThreadPool? _pool;
     private static object? _poolLock;
@@ -21,17 +27,23 @@ internal static class ServiceThreads
     /// <summary>The service threads if the caller runs on one, or else the thread pool.</summary>
     public static TaskScheduler Inherited => IsCurrent ? Scheduler : TaskScheduler.Default;
 
-    /// <summary>Not a <see cref="Lazy{T}"/>, which would remember that the pool's first thread could not start.</summary>
-    private static ServiceThreadPool Pool => LazyInitializer.EnsureInitialized(ref _pool, ref _poolLock, static () => new ServiceThreadPool());
+    /// <summary>
+    /// Not a <see cref="Lazy{T}"/>, which would remember that the pool's first thread could not start.
+    /// </summary>
+    private static ServiceThreadPool Pool =>
+        LazyInitializer.EnsureInitialized(ref _pool, ref _poolLock, static () => new ServiceThreadPool());
 
     /// <summary>As <c>Task.Run</c>, on a service thread.</summary>
-    public static Task Run(Func<Task> work, CancellationToken cancellation = default) => Scheduler.Run(work, cancellation);
+    public static Task Run(Func<Task> work, CancellationToken cancellation = default) =>
+        Scheduler.Run(work, cancellation);
 
     /// <inheritdoc cref="Run(Func{Task}, CancellationToken)"/>
-    public static Task<T> Run<T>(Func<Task<T>> work, CancellationToken cancellation = default) => Scheduler.Run(work, cancellation);
+    public static Task<T> Run<T>(Func<Task<T>> work, CancellationToken cancellation = default) =>
+        Scheduler.Run(work, cancellation);
 
     /// <inheritdoc cref="Run(Func{Task}, CancellationToken)"/>
-    public static Task<T> Run<T>(Func<T> work, CancellationToken cancellation = default) => Start(Scheduler, work, cancellation);
+    public static Task<T> Run<T>(Func<T> work, CancellationToken cancellation = default) =>
+        Start(Scheduler, work, cancellation);
 
     /// <inheritdoc cref="Run(Func{Task}, CancellationToken)"/>
     public static Task Run(Action work, CancellationToken cancellation = default) =>
@@ -42,7 +54,8 @@ internal static class ServiceThreads
         Start(scheduler, work, cancellation).Unwrap();
 
     /// <inheritdoc cref="Run(TaskScheduler, Func{Task}, CancellationToken)"/>
-    public static Task<T> Run<T>(this TaskScheduler scheduler, Func<Task<T>> work, CancellationToken cancellation = default) =>
+    public static Task<T> Run<T>(
+        this TaskScheduler scheduler, Func<Task<T>> work, CancellationToken cancellation = default) =>
         Start(scheduler, work, cancellation).Unwrap();
 
     private static Task<T> Start<T>(TaskScheduler scheduler, Func<T> work, CancellationToken cancellation) =>

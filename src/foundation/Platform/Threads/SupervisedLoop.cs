@@ -1,19 +1,24 @@
 namespace Milena.Platform;
 
-/// <summary>Runs a background loop so that no exception ends it unnoticed: the loop restarts after a pause, or its owner is notified.</summary>
+/// <summary>
+/// Runs a background loop so that no exception ends it unnoticed: the loop restarts after a pause, or its owner is
+/// notified.
+/// </summary>
 /// <remarks>
 /// <code>
 /// _running = SupervisedLoop.Restarts((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
 /// _running = SupervisedLoop.Ends(context.Fail).StartThread("milena.disk", Run, _stopping.Token);
 /// </code>
-/// The body is the whole loop, not one round of it. It runs at least once, and is done when it returns. After an exception it is called
-/// from its beginning, so it must not keep in local variables what it has taken and not finished. Once the owner stops the loop, the body
-/// is not called again, and a cancellation or a disposed object is no failure. The task fails only if telling the owner fails.
+/// The body is the whole loop, not one round of it. It runs at least once, and is done when it returns. After an
+/// exception it is called from its beginning, so it must not keep in local variables what it has taken and not
+/// finished. Once the owner stops the loop, the body is not called again, and a cancellation or a disposed object is no
+/// failure. The task fails only if telling the owner fails.
 /// </remarks>
 internal sealed record SupervisedLoop
 {
     /// <summary>The options with which a task on any scheduler behaves like one from <c>Task.Run</c>.</summary>
-    public const TaskCreationOptions AsTaskRun = TaskCreationOptions.DenyChildAttach | TaskCreationOptions.HideScheduler;
+    public const TaskCreationOptions AsTaskRun = TaskCreationOptions.DenyChildAttach
+        | TaskCreationOptions.HideScheduler;
 
     private SupervisedLoop()
     {
@@ -39,14 +44,16 @@ internal sealed record SupervisedLoop
 
     /// <summary>A loop that ends at its first failure, because its work cannot be repeated or skipped.</summary>
     /// <param name="tellOwner">Gets the failure. It logs it or fails whatever waits for the loop.</param>
-    public static SupervisedLoop Ends(Action<Exception> tellOwner) => new() { IsFinal = _ => true, NotifyOwner = tellOwner };
+    public static SupervisedLoop Ends(Action<Exception> tellOwner) =>
+        new() { IsFinal = _ => true, NotifyOwner = tellOwner };
 
     /// <summary>Makes some failures end the loop. They are passed to the owner and are not logged.</summary>
     public SupervisedLoop Unless(Func<Exception, bool> isFinal, Action<Exception> tellOwner) =>
         this with { IsFinal = isFinal, NotifyOwner = tellOwner };
 
     /// <summary>
-    /// Each pause doubles, up to the longest. After a run that lasted twice the longest pause, the pauses start again from the first.
+    /// Each pause doubles, up to the longest. After a run that lasted twice the longest pause, the pauses start again
+    /// from the first.
     /// </summary>
     public SupervisedLoop WithBackoff(TimeSpan first, TimeSpan longest, TimeProvider? time = null) =>
         this with { MinBackoff = first, MaxBackoff = longest, Time = time ?? TimeProvider.System };
@@ -56,7 +63,8 @@ internal sealed record SupervisedLoop
 
     /// <summary>Runs the loop on the thread pool.</summary>
     /// <returns>Completes when the loop has ended.</returns>
-    public Task Start(Func<Task> body, CancellationToken stopping) => Task.Run(() => RunAsync(body, stopping), CancellationToken.None);
+    public Task Start(Func<Task> body, CancellationToken stopping) =>
+        Task.Run(() => RunAsync(body, stopping), CancellationToken.None);
 
     /// <summary>As <see cref="Start"/>, but the body runs on the caller's thread until it first waits.</summary>
     public async Task RunAsync(Func<Task> body, CancellationToken stopping)
@@ -85,12 +93,18 @@ internal sealed record SupervisedLoop
 
     /// <summary>Runs a loop that blocks on a background thread of its own.</summary>
     /// <returns>Completes when the loop has ended.</returns>
-    public Task StartThread(string name, Action body, CancellationToken stopping, ThreadPriority priority = ThreadPriority.Normal)
+    public Task StartThread(
+        string name, Action body, CancellationToken stopping, ThreadPriority priority = ThreadPriority.Normal)
     {
         var loop = new Task(() => Run(body, stopping), TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
-            new Thread(() => loop.RunSynchronously(TaskScheduler.Default)) { IsBackground = true, Name = name, Priority = priority }.Start();
+            new Thread(() => loop.RunSynchronously(TaskScheduler.Default))
+            {
+                IsBackground = true,
+                Name = name,
+                Priority = priority,
+            }.Start();
             return loop;
         }
         catch (OutOfMemoryException noThread) when (!IsFinal(noThread))
@@ -138,7 +152,10 @@ internal sealed record SupervisedLoop
                 }
             }
 
-            Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+            Task.Delay(pause, Time, stopping)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing)
+                .GetAwaiter()
+                .GetResult();
         }
         while (!stopping.IsCancellationRequested);
     }
@@ -164,7 +181,8 @@ internal sealed record SupervisedLoop
         }
         catch (Exception)
         {
-            // A full disk or a lack of memory can fail both the loop and its logging. The error cannot be reported, and the loop must survive.
+            // A full disk or a lack of memory can fail both the loop and its logging. The error cannot be reported, and
+            // the loop must survive.
         }
 
         return true;

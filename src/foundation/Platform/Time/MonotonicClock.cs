@@ -1,7 +1,9 @@
 namespace Milena.Platform;
 
 /// <summary>Shows the wall clock's time at first, and does not follow when that clock is set.</summary>
-/// <remarks>For deadlines in memory. Compare its times only with others of the same instance, and never store or send them.</remarks>
+/// <remarks>
+/// For deadlines in memory. Compare its times only with others of the same instance, and never store or send them.
+/// </remarks>
 internal sealed class MonotonicClock(TimeProvider time)
 {
     private readonly DateTimeOffset _start = time.GetUtcNow();

@@ -3,7 +3,10 @@ using System.Runtime.InteropServices;
 namespace Milena.Platform;
 
 /// <summary>Lets names such as Europe/Berlin work on Windows, which has its own names for time zones.</summary>
-/// <remarks>.NET translates them only if it uses ICU for all text, and the program runs without. So this class asks Windows' ICU.</remarks>
+/// <remarks>
+/// .NET translates them only if it uses ICU for all text, and the program runs without. So this class asks Windows'
+/// ICU.
+/// </remarks>
 internal static class ZoneIds
 {
     private const int MaxIdLength = 128;
@@ -14,7 +17,10 @@ internal static class ZoneIds
     [UnmanagedFunctionPointer(CallingConvention.Cdecl, CharSet = CharSet.Unicode)]
     private delegate int GetWindowsId(string name, int length, [Out] char[] windowsId, int capacity, ref int status);
 
-    /// <summary>The id by which <see cref="TimeZoneInfo"/> finds the zone on this system. A name without a translation stays as it is.</summary>
+    /// <summary>
+    /// The id by which <see cref="TimeZoneInfo"/> finds the zone on this system. A name without a translation stays as
+    /// it is.
+    /// </summary>
     public static string ToSystemId(string name)
     {
         if (Translate is null)
@@ -38,7 +44,12 @@ internal static class ZoneIds
         }
 
         return TimeZoneInfo.CreateCustomTimeZone(
-            name, zone.BaseUtcOffset, zone.DisplayName, zone.StandardName, zone.DaylightName, zone.GetAdjustmentRules());
+            name,
+            zone.BaseUtcOffset,
+            zone.DisplayName,
+            zone.StandardName,
+            zone.DaylightName,
+            zone.GetAdjustmentRules());
     }
 
     private static GetWindowsId? FindTranslation()

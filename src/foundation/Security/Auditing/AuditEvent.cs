@@ -5,7 +5,9 @@ namespace Milena.Security.Auditing;
 /// <param name="Host">The client's address without its port.</param>
 public abstract record AuditEvent(DateTimeOffset Time, string Method, string Host)
 {
-    /// <summary>Texts are cut to this length, because clients choose some of them and thousands of events may be queued.</summary>
+    /// <summary>
+    /// Texts are cut to this length, because clients choose some of them and thousands of events may be queued.
+    /// </summary>
     private const int MaxLength = 256;
     private const int MaxNames = 20;
 
@@ -13,7 +15,13 @@ public abstract record AuditEvent(DateTimeOffset Time, string Method, string Hos
 
     /// <summary>An authorization decision: a client was allowed or denied an operation.</summary>
     public sealed record Decision(
-        DateTimeOffset Time, string Method, Principal Principal, string Host, Operation Operation, Resource Resource, bool IsGranted)
+        DateTimeOffset Time,
+        string Method,
+        Principal Principal,
+        string Host,
+        Operation Operation,
+        Resource Resource,
+        bool IsGranted)
         : AuditEvent(Time, Method, Host)
     {
         public Resource Resource { get; } = Resource with { Name = Truncate(Resource.Name)! };

@@ -2,7 +2,9 @@ using System.Threading.Channels;
 
 namespace Milena.Security.Auditing;
 
-/// <summary>The categories that are audited in addition to rejections and failed logins. The names are Confluent's.</summary>
+/// <summary>
+/// The categories that are audited in addition to rejections and failed logins. The names are Confluent's.
+/// </summary>
 [Flags]
 public enum AuditedKinds
 {
@@ -20,7 +22,9 @@ public enum AuditedKinds
 
 /// <summary>Queues audit events until the node has written them to a topic. Thread-safe.</summary>
 /// <remarks>Never delays a request: if the queue is full, the event is counted and dropped.</remarks>
-/// <param name="topic">The topic for the events. Writes to it are not audited, or each event would cause another.</param>
+/// <param name="topic">
+/// The topic for the events. Writes to it are not audited, or each event would cause another.
+/// </param>
 public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider time)
 {
     public const int MaxWaiting = 10_000;
@@ -28,7 +32,8 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     /// <summary>The method name of a login on a Kafka listener.</summary>
     public const string KafkaLogin = "kafka.Authentication";
 
-    private readonly Channel<AuditEvent> _queue = Channel.CreateBounded<AuditEvent>(new BoundedChannelOptions(MaxWaiting) { SingleReader = true });
+    private readonly Channel<AuditEvent> _queue = Channel.CreateBounded<AuditEvent>(
+        new BoundedChannelOptions(MaxWaiting) { SingleReader = true });
     private long _dropped;
 
     /// <summary>The service that writes the events.</summary>
@@ -52,10 +57,12 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
             return true;
         }
 
-        // Writing and reading the audit topic is not audited. Rejections are, and so is anything else that a client does as the writer principal.
+        // Writing and reading the audit topic is not audited. Rejections are, and so is anything else that a client
+        // does as the writer principal.
         if (principal == Writer)
         {
-            return operation is not (Operation.Create or Operation.Write or Operation.Describe or Operation.DescribeConfigs);
+            return operation is not (Operation.Create or Operation.Write or Operation.Describe
+                or Operation.DescribeConfigs);
         }
 
         return !isGranted || operation is not (Operation.Write or Operation.Describe or Operation.Read);
@@ -64,7 +71,8 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     /// <summary>Queues a decision that <see cref="Wants"/> accepted, or a failed login.</summary>
     public void Add(AuditEvent happened)
     {
-        // Rejections may fill only half of the queue, because one request can cause thousands. The rest is kept for granted operations.
+        // Rejections may fill only half of the queue, because one request can cause thousands. The rest is kept for
+        // granted operations.
         var isRejection = happened is not AuditEvent.Decision { IsGranted: true };
         var exceedsRejectionLimit = isRejection && _queue.Reader.Count >= MaxWaiting / 2;
         if (exceedsRejectionLimit || !_queue.Writer.TryWrite(happened))

@@ -5,18 +5,24 @@ using System.Text.Json;
 namespace Milena.Security.Auditing;
 
 /// <summary>
-/// Writes events as CloudEvents 1.0 in JSON. Types and fields are named as in Confluent's audit log, so that the same tools can read them.
+/// Writes events as CloudEvents 1.0 in JSON. Types and fields are named as in Confluent's audit log, so that the same
+/// tools can read them.
 /// </summary>
 public sealed class CloudEvents(string clusterId)
 {
-    /// <summary>The record header by which the CloudEvents Kafka binding distinguishes a whole event from bare data.</summary>
+    /// <summary>
+    /// The record header by which the CloudEvents Kafka binding distinguishes a whole event from bare data.
+    /// </summary>
     public const string ContentTypeHeader = "content-type";
 
     public const string ContentType = "application/cloudevents+json; charset=UTF-8";
 
     private const string TypePrefix = "io.confluent.kafka.server/";
 
-    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions WriterOptions = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly string _source = $"crn:///kafka={clusterId}";
 
@@ -26,7 +32,9 @@ public sealed class CloudEvents(string clusterId)
         using var stream = new MemoryStream();
         using (var json = new Utf8JsonWriter(stream, WriterOptions))
         {
-            var subject = happened is AuditEvent.Decision { Resource: var resource } ? FormatResourceName(resource) : _source;
+            var subject = happened is AuditEvent.Decision { Resource: var resource }
+                ? FormatResourceName(resource)
+                : _source;
             var type = happened is AuditEvent.Decision ? "authorization" : "authentication";
             json.WriteStartObject();
             json.WriteString("specversion", "1.0");
@@ -34,7 +42,9 @@ public sealed class CloudEvents(string clusterId)
             json.WriteString("source", _source);
             json.WriteString("type", TypePrefix + type);
             json.WriteString("subject", subject);
-            json.WriteString("time", happened.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
+            json.WriteString(
+                "time",
+                happened.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
             json.WriteString("datacontenttype", "application/json");
             json.WriteStartObject("data");
             json.WriteString("serviceName", _source);

@@ -5,13 +5,16 @@ using System.Text;
 namespace Milena.Security.Authentication;
 
 /// <summary>
-/// Caches correct passwords for a minute. An HTTP client sends its password with each request, and each check takes thousands of hash iterations.
+/// Caches correct passwords for a minute. An HTTP client sends its password with each request, and each check takes
+/// thousands of hash iterations.
 /// </summary>
 /// <remarks>Wrong passwords are never cached, so that timing reveals nothing about users.</remarks>
 /// <param name="credentialOf">
-/// Returns a user's credential: the same object until it changes. Null for a user without one, or whose password never changes.
+/// Returns a user's credential: the same object until it changes. Null for a user without one, or whose password never
+/// changes.
 /// </param>
-public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> credentialOf, TimeProvider time) : IPasswords
+public sealed class CachedPasswords(IPasswords passwords, Func<string, object?> credentialOf, TimeProvider time)
+    : IPasswords
 {
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(1);
 

@@ -3,17 +3,23 @@ using System.Text;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>A delegation token as the cluster keeps it, without its secret. Principals are in text form, times in ms since 1970.</summary>
+/// <summary>
+/// A delegation token as the cluster keeps it, without its secret. Principals are in text form, times in ms since 1970.
+/// </summary>
 /// <param name="Owner">The user that a client with this token acts as.</param>
 /// <param name="ExpiryMs">Renewals move it, up to <paramref name="MaxMs"/>.</param>
 public sealed record IssuedToken(
     string Id, string Owner, string Requester, IReadOnlyList<string> Renewers, long IssueMs, long ExpiryMs, long MaxMs)
 {
     /// <summary>Whether the principal may see, renew and end the token without a rule.</summary>
-    public bool BelongsTo(string principal) => Owner == principal || Requester == principal || Renewers.Contains(principal);
+    public bool BelongsTo(string principal) =>
+        Owner == principal || Requester == principal || Renewers.Contains(principal);
 }
 
-/// <summary>The secrets of delegation tokens (KIP-48). Each is derived from the token's id and the brokers' key, so none is stored.</summary>
+/// <summary>
+/// The secrets of delegation tokens (KIP-48). Each is derived from the token's id and the brokers' key, so none is
+/// stored.
+/// </summary>
 /// <param name="find">Finds a token by its id.</param>
 public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedToken?>> find, TimeProvider time)
 {
@@ -23,8 +29,11 @@ public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedTo
 
     public byte[] HmacOf(string id) => HMACSHA512.HashData(_key, Encoding.UTF8.GetBytes(id));
 
-    /// <summary>Exists for every id, so that a login does not show which tokens there are. The password is the HMAC in Base64.</summary>
-    internal ScramCredential DeriveCredential(ScramHash hash, string id) => ScramCredential.Of(hash, Convert.ToBase64String(HmacOf(id)));
+    /// <summary>
+    /// Exists for every id, so that a login does not show which tokens there are. The password is the HMAC in Base64.
+    /// </summary>
+    internal ScramCredential DeriveCredential(ScramHash hash, string id) =>
+        ScramCredential.Of(hash, Convert.ToBase64String(HmacOf(id)));
 
     /// <summary>Called for a client that has proved that it knows the token's secret.</summary>
     internal async ValueTask<ExchangeStep> AcceptAsync(string id, ReadOnlyMemory<byte> last)

@@ -12,10 +12,15 @@ public abstract record ExchangeStep
 
     /// <summary>The client is authenticated.</summary>
     /// <param name="Bytes">The last bytes for the client; empty for most mechanisms.</param>
-    /// <param name="ValidUntil">When the login expires, as it does with a token; null for never. The client must log in again before then.</param>
-    public sealed record Accepted(Principal Principal, ReadOnlyMemory<byte> Bytes = default, DateTimeOffset? ValidUntil = null) : ExchangeStep
+    /// <param name="ValidUntil">
+    /// When the login expires, as it does with a token; null for never. The client must log in again before then.
+    /// </param>
+    public sealed record Accepted(
+        Principal Principal, ReadOnlyMemory<byte> Bytes = default, DateTimeOffset? ValidUntil = null) : ExchangeStep
     {
-        /// <summary>The principal's address if a broker logged in on its behalf; null for the address of the connection.</summary>
+        /// <summary>
+        /// The principal's address if a broker logged in on its behalf; null for the address of the connection.
+        /// </summary>
         public string? Host { get; init; }
 
         /// <summary>Whether the client has shown a delegation token of the principal.</summary>
@@ -27,7 +32,9 @@ public abstract record ExchangeStep
     /// <param name="Response">For the client: the same for a wrong password as for a user that does not exist.</param>
     public sealed record Rejected(string Reason, string Response) : ExchangeStep
     {
-        /// <summary>The mechanism's own failure message. Kafka's protocol sends <see cref="Response"/> instead.</summary>
+        /// <summary>
+        /// The mechanism's own failure message. Kafka's protocol sends <see cref="Response"/> instead.
+        /// </summary>
         public ReadOnlyMemory<byte> Bytes { get; init; }
     }
 }

@@ -15,13 +15,15 @@ public interface IMechanism
 /// <param name="Host">Its address without the port.</param>
 public readonly record struct ClientOrigin(string Listener, string Host);
 
-/// <summary>One login: the client's messages go in one by one, until it is accepted or refused. Used by one thread at a time.</summary>
+/// <summary>
+/// One login: the client's messages go in one by one, until it is accepted or refused. Used by one thread at a time.
+/// </summary>
 public interface IExchange
 {
     /// <summary>Takes one message of the client.</summary>
     /// <remarks>
-    /// Never throws for bad input: the result is always an <see cref="ExchangeStep"/>. Most steps complete at once; a token check may wait for the
-    /// issuer's keys. A message after the last step is refused.
+    /// Never throws for bad input: the result is always an <see cref="ExchangeStep"/>. Most steps complete at once; a
+    /// token check may wait for the issuer's keys. A message after the last step is refused.
     /// </remarks>
     /// <param name="message">Read before the returned task completes, and not kept.</param>
     /// <param name="cancellation">Fires when the client is gone.</param>

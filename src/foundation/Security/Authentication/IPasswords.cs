@@ -6,13 +6,16 @@ namespace Milena.Security.Authentication;
 /// <summary>Verifies a clear-text password, as PLAIN and HTTP Basic send it.</summary>
 public interface IPasswords
 {
-    /// <summary>False for a wrong password and for an unknown user. Both take the same time, unless a directory is asked.</summary>
+    /// <summary>
+    /// False for a wrong password and for an unknown user. Both take the same time, unless a directory is asked.
+    /// </summary>
     /// <param name="cancellation">Fires when the client is gone. The response is then false.</param>
     ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default);
 }
 
 /// <summary>
-/// Accepts a password that either of two sources accepts. Both are always asked, so that timing does not reveal which of them knows the user.
+/// Accepts a password that either of two sources accepts. Both are always asked, so that timing does not reveal which
+/// of them knows the user.
 /// </summary>
 public sealed class CombinedPasswords(IPasswords first, IPasswords second) : IPasswords
 {
@@ -25,8 +28,8 @@ public sealed class CombinedPasswords(IPasswords first, IPasswords second) : IPa
 }
 
 /// <summary>
-/// Asks a directory for all names that the cluster does not have itself. So no account of the directory takes the place of a broker or an
-/// administrator, their passwords never reach the directory, and they can log in while it is down.
+/// Asks a directory for all names that the cluster does not have itself. So no account of the directory takes the place
+/// of a broker or an administrator, their passwords never reach the directory, and they can log in while it is down.
 /// </summary>
 public sealed class OwnOrDirectoryPasswords(Func<string, bool> isOwn, IPasswords own, IPasswords directory) : IPasswords
 {
@@ -49,9 +52,12 @@ public sealed class ConfiguredPasswords : IPasswords
 
     public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
-        // Compare digests of equal length, so that timing reveals neither the password's length nor whether the user exists.
+        // Compare digests of equal length, so that timing reveals neither the password's length nor whether the user
+        // exists.
         var userExists = _digests.TryGetValue(user, out var expected);
-        return new(CryptographicOperations.FixedTimeEquals(ComputeDigest(password), expected ?? _unknownUserDigest) && userExists);
+        return new(
+            CryptographicOperations.FixedTimeEquals(ComputeDigest(password), expected ?? _unknownUserDigest)
+                && userExists);
     }
 
     private byte[] ComputeDigest(string password) => HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));

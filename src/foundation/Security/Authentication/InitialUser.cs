@@ -2,21 +2,28 @@ using System.Globalization;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>The initial user of a cluster without users, in the syntax of Kafka's <c>kafka-storage format --add-scram</c>.</summary>
+/// <summary>
+/// The initial user of a cluster without users, in the syntax of Kafka's <c>kafka-storage format --add-scram</c>.
+/// </summary>
 public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Credential)
 {
     private const string Example = "SCRAM-SHA-512=[name=admin,password=SECRET]";
 
     /// <param name="text">
-    /// The mechanism, followed in brackets by <c>name</c>, either <c>password</c> or <c>saltedpassword</c>, and optionally <c>salt</c> and
-    /// <c>iterations</c>. Values may be in double quotes. Salt and salted password are in Base64.
+    /// The mechanism, followed in brackets by <c>name</c>, either <c>password</c> or <c>saltedpassword</c>, and
+    /// optionally <c>salt</c> and <c>iterations</c>. Values may be in double quotes. Salt and salted password are in
+    /// Base64.
     /// </param>
-    /// <exception cref="FormatException">The text is malformed. The message does not quote it, because it contains a password.</exception>
+    /// <exception cref="FormatException">
+    /// The text is malformed. The message does not quote it, because it contains a password.
+    /// </exception>
     public static InitialUser Parse(string text)
     {
-        if (text.Trim().Split('=', 2) is not [var mechanism, ['[', .. var inner, ']']] || ScramHashes.Find(mechanism.Trim()) is not { } hash)
+        if (text.Trim().Split('=', 2) is not [var mechanism, ['[', .. var inner, ']']]
+            || ScramHashes.Find(mechanism.Trim()) is not { } hash)
         {
-            throw new FormatException($"A first user is written as {Example}, with SCRAM-SHA-256 or SCRAM-SHA-512 in front.");
+            throw new FormatException(
+                $"A first user is written as {Example}, with SCRAM-SHA-256 or SCRAM-SHA-512 in front.");
         }
 
         var values = ParsePairs(inner);
@@ -63,7 +70,8 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
         if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
             || iterations is < ScramCredential.MinIterations or > ScramCredential.MaxIterations)
         {
-            throw new FormatException($"The iterations of a first user are from {ScramCredential.MinIterations} to {ScramCredential.MaxIterations}.");
+            throw new FormatException(
+                $"The iterations of a first user are from {ScramCredential.MinIterations} to {ScramCredential.MaxIterations}.");
         }
 
         return iterations;
@@ -78,7 +86,8 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
             var equalsIndex = text.IndexOf('=', position);
             if (equalsIndex < 0)
             {
-                throw new FormatException($"Between the brackets of a first user stand pairs with = and commas between: {Example}.");
+                throw new FormatException(
+                    $"Between the brackets of a first user stand pairs with = and commas between: {Example}.");
             }
 
             var key = text[position..equalsIndex].Trim();
@@ -90,7 +99,8 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
             {
                 if (isQuoted)
                 {
-                    throw new FormatException("A value of a first user begins with a double quote and does not end with one.");
+                    throw new FormatException(
+                        "A value of a first user begins with a double quote and does not end with one.");
                 }
 
                 end = text.Length;

@@ -3,7 +3,10 @@ using Milena.Security.Tokens;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>SASL OAUTHBEARER (RFC 7628): the client presents a token from an issuer. The login lasts as long as the token is valid.</summary>
+/// <summary>
+/// SASL OAUTHBEARER (RFC 7628): the client presents a token from an issuer. The login lasts as long as the token is
+/// valid.
+/// </summary>
 public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
 {
     private const char Separator = '\u0001';
@@ -15,8 +18,8 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
     public IExchange Begin(ClientOrigin origin) => new Exchange(tokens);
 
     /// <summary>
-    /// Reads <c>n,[a=name to act as],</c> and then pairs <c>key=value</c>, with a byte 1 before each and two after the last. The
-    /// token is in the pair <c>auth</c>.
+    /// Reads <c>n,[a=name to act as],</c> and then pairs <c>key=value</c>, with a byte 1 before each and two after the
+    /// last. The token is in the pair <c>auth</c>.
     /// </summary>
     private static bool TryParseMessage(ReadOnlySpan<byte> message, out string? actAs, out string token)
     {
@@ -70,13 +73,15 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
             _isFinished = true;
             if (!TryParseMessage(message.Span, out var actAs, out var token))
             {
-                return AuthenticationErrors.Malformed("a message of OAUTHBEARER has a header n,, and a pair auth=Bearer TOKEN");
+                return AuthenticationErrors.Malformed(
+                    "a message of OAUTHBEARER has a header n,, and a pair auth=Bearer TOKEN");
             }
 
             var result = await tokens.ValidateAsync(token, cancellation).ConfigureAwait(false);
             if (result.Principal is not { } principal)
             {
-                return new ExchangeStep.Rejected($"its token is not accepted: {result.Wrong}", $"Authentication failed: {result.Wrong}.");
+                return new ExchangeStep.Rejected(
+                    $"its token is not accepted: {result.Wrong}", $"Authentication failed: {result.Wrong}.");
             }
 
             if (actAs is not null && actAs != principal.Name)

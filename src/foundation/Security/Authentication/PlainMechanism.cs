@@ -13,7 +13,8 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
     public IExchange Begin(ClientOrigin origin) => new Exchange(passwords, services ?? ServiceLogins.None, origin);
 
     /// <summary>Reads <c>[name to act as] NUL name NUL password</c>.</summary>
-    private static bool TryParseMessage(ReadOnlySpan<byte> message, out string actAs, out string user, out string password)
+    private static bool TryParseMessage(
+        ReadOnlySpan<byte> message, out string actAs, out string user, out string password)
     {
         actAs = "";
         user = "";
@@ -58,7 +59,8 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
             _isFinished = true;
             if (!TryParseMessage(message.Span, out var actAs, out var user, out var password))
             {
-                return AuthenticationErrors.Malformed("a PLAIN message has a name and a password, as UTF-8 and after one NUL byte each");
+                return AuthenticationErrors.Malformed(
+                    "a PLAIN message has a name and a password, as UTF-8 and after one NUL byte each");
             }
 
             if (!ServiceLogins.IsValidActAs(user, actAs))

@@ -3,10 +3,15 @@ using System.Text;
 
 namespace Milena.Security.Authentication;
 
-/// <summary>What a server keeps of a password (RFC 5802): enough to check a client's proof, and not enough to make one.</summary>
-public sealed record ScramCredential(ReadOnlyMemory<byte> Salt, ReadOnlyMemory<byte> StoredKey, ReadOnlyMemory<byte> ServerKey, int Iterations)
+/// <summary>
+/// What a server keeps of a password (RFC 5802): enough to check a client's proof, and not enough to make one.
+/// </summary>
+public sealed record ScramCredential(
+    ReadOnlyMemory<byte> Salt, ReadOnlyMemory<byte> StoredKey, ReadOnlyMemory<byte> ServerKey, int Iterations)
 {
-    /// <summary>Kafka's bounds. Below, a stolen credential is guessed too quickly; above, clients take too long to log in.</summary>
+    /// <summary>
+    /// Kafka's bounds. Below, a stolen credential is guessed too quickly; above, clients take too long to log in.
+    /// </summary>
     public const int MinIterations = 4096;
 
     public const int MaxIterations = 16384;
@@ -20,8 +25,12 @@ public sealed record ScramCredential(ReadOnlyMemory<byte> Salt, ReadOnlyMemory<b
         return Of(hash, salt, SaltedPassword(hash, password, salt, iterations), iterations);
     }
 
-    /// <summary>Makes a credential from a password that the client has already salted and hashed, as admin tools do to avoid sending it.</summary>
-    public static ScramCredential Of(ScramHash hash, ReadOnlyMemory<byte> salt, ReadOnlySpan<byte> saltedPassword, int iterations) => new(
+    /// <summary>
+    /// Makes a credential from a password that the client has already salted and hashed, as admin tools do to avoid
+    /// sending it.
+    /// </summary>
+    public static ScramCredential Of(
+        ScramHash hash, ReadOnlyMemory<byte> salt, ReadOnlySpan<byte> saltedPassword, int iterations) => new(
         salt,
         hash.Digest(hash.Hmac(saltedPassword, "Client Key"u8)),
         hash.Hmac(saltedPassword, "Server Key"u8),

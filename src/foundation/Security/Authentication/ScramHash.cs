@@ -14,7 +14,8 @@ public static class ScramHashes
     public static ScramHash[] All { get; } = [ScramHash.Sha256, ScramHash.Sha512];
 
     /// <summary>The SASL name, <c>SCRAM-SHA-256</c> or <c>SCRAM-SHA-512</c>.</summary>
-    public static string MechanismName(this ScramHash hash) => hash == ScramHash.Sha512 ? "SCRAM-SHA-512" : "SCRAM-SHA-256";
+    public static string MechanismName(this ScramHash hash) =>
+        hash == ScramHash.Sha512 ? "SCRAM-SHA-512" : "SCRAM-SHA-256";
 
     /// <returns>Null for a name that is no mechanism of SCRAM.</returns>
     public static ScramHash? Find(string mechanism)
@@ -24,7 +25,8 @@ public static class ScramHashes
     }
 
     /// <summary>Bytes of a digest, and so of every key.</summary>
-    public static int Length(this ScramHash hash) => hash == ScramHash.Sha512 ? SHA512.HashSizeInBytes : SHA256.HashSizeInBytes;
+    public static int Length(this ScramHash hash) =>
+        hash == ScramHash.Sha512 ? SHA512.HashSizeInBytes : SHA256.HashSizeInBytes;
 
     internal static HashAlgorithmName Algorithm(this ScramHash hash) =>
         hash == ScramHash.Sha512 ? HashAlgorithmName.SHA512 : HashAlgorithmName.SHA256;

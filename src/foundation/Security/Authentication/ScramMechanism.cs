@@ -4,29 +4,43 @@ using System.Text;
 namespace Milena.Security.Authentication;
 
 /// <summary>
-/// SCRAM (RFC 5802, RFC 7677): the client proves that it knows the password, and the server that it knows the credential; neither sends it.
+/// SCRAM (RFC 5802, RFC 7677): the client proves that it knows the password, and the server that it knows the
+/// credential; neither sends it.
 /// </summary>
 /// <remarks>
-/// An unknown user goes through the same steps with a credential that no password matches, and fails at the last step like a wrong password.
+/// An unknown user goes through the same steps with a credential that no password matches, and fails at the last step
+/// like a wrong password.
 /// </remarks>
 /// <param name="services">Null if services cannot log in through this mechanism.</param>
 /// <param name="tokens">Null if the broker takes no delegation tokens.</param>
-public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = null, DelegationTokens? tokens = null) : IMechanism
+public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = null, DelegationTokens? tokens = null)
+    : IMechanism
 {
     public string Name => users.Hash.MechanismName();
 
-    public IExchange Begin(ClientOrigin origin) => new Exchange(users, services ?? ServiceLogins.None, tokens, origin, CreateNonce());
+    public IExchange Begin(ClientOrigin origin) =>
+        new Exchange(users, services ?? ServiceLogins.None, tokens, origin, CreateNonce());
 
-    /// <summary>Begins a login for a protocol that names the user beforehand, as PostgreSQL's does. The client can act as no other user.</summary>
-    public IExchange BeginFor(string user) => new Exchange(users, ServiceLogins.None, tokens: null, default, CreateNonce(), user);
+    /// <summary>
+    /// Begins a login for a protocol that names the user beforehand, as PostgreSQL's does. The client can act as no
+    /// other user.
+    /// </summary>
+    public IExchange BeginFor(string user) =>
+        new Exchange(users, ServiceLogins.None, tokens: null, default, CreateNonce(), user);
 
     /// <summary>An exchange with a fixed server nonce, for the test vectors of the RFCs.</summary>
-    internal IExchange Begin(string serverNonce) => new Exchange(users, ServiceLogins.None, tokens, default, serverNonce);
+    internal IExchange Begin(string serverNonce) =>
+        new Exchange(users, ServiceLogins.None, tokens, default, serverNonce);
 
     private static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(24));
 
     private sealed class Exchange(
-        ScramUsers users, ServiceLogins services, DelegationTokens? tokens, ClientOrigin origin, string serverNonce, string? user = null) : IExchange
+        ScramUsers users,
+        ServiceLogins services,
+        DelegationTokens? tokens,
+        ClientOrigin origin,
+        string serverNonce,
+        string? user = null) : IExchange
     {
         private ClientFirst? _clientFirst;
         private ScramCredential? _credential;
@@ -41,9 +55,12 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                 return new(AuthenticationErrors.AfterTheEnd);
             }
 
-            var step = _clientFirst is null ? HandleClientFirst(message.Span) : HandleClientFinal(_clientFirst, message.Span);
+            var step = _clientFirst is null
+                ? HandleClientFirst(message.Span)
+                : HandleClientFinal(_clientFirst, message.Span);
             _isFinished = step is not ExchangeStep.Challenge;
-            // A proof for a token says only that its secret is right. Its owner and its expiry are in the cluster's metadata.
+            // A proof for a token says only that its secret is right. Its owner and its expiry are in the cluster's
+            // metadata.
             if (step is ExchangeStep.Accepted accepted && _clientFirst!.IsOfToken)
             {
                 return tokens!.AcceptAsync(_clientFirst.User, accepted.Bytes);
@@ -61,7 +78,8 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
 
             if (first.IsOfToken && tokens is null)
             {
-                return AuthenticationErrors.Malformed($"authentication with a delegation token needs {DelegationTokens.KeySetting} in the broker");
+                return AuthenticationErrors.Malformed(
+                    $"authentication with a delegation token needs {DelegationTokens.KeySetting} in the broker");
             }
 
             var impersonatesWithToken = first.IsOfToken && first.ActAs.Length > 0;
@@ -89,7 +107,8 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
         {
             if (!ClientFinal.TryRead(message, out var last))
             {
-                return AuthenticationErrors.Malformed("the second message of SCRAM has a channel binding, a nonce and a proof");
+                return AuthenticationErrors.Malformed(
+                    "the second message of SCRAM has a channel binding, a nonce and a proof");
             }
 
             // Old versions of librdkafka put their own nonce in front once more. Kafka 4 refuses that too.
@@ -98,9 +117,11 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                 return AuthenticationErrors.OldLibrdkafka;
             }
 
-            if (last.Nonce != first.Nonce + serverNonce || last.Binding != Convert.ToBase64String(Encoding.UTF8.GetBytes(first.Header)))
+            if (last.Nonce != first.Nonce + serverNonce
+                || last.Binding != Convert.ToBase64String(Encoding.UTF8.GetBytes(first.Header)))
             {
-                return AuthenticationErrors.Malformed("the second message of SCRAM repeats the nonce and the header of the exchange");
+                return AuthenticationErrors.Malformed(
+                    "the second message of SCRAM repeats the nonce and the header of the exchange");
             }
 
             var hash = users.Hash;
@@ -108,7 +129,8 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
             var signature = hash.Hmac(_credential!.StoredKey.Span, authMessage);
             if (last.Proof.Length != signature.Length)
             {
-                return AuthenticationErrors.Malformed($"a proof of {hash.MechanismName()} has {signature.Length} bytes");
+                return AuthenticationErrors.Malformed(
+                    $"a proof of {hash.MechanismName()} has {signature.Length} bytes");
             }
 
             // The proof is the client key XOR the signature. The recovered key must hash to the stored key.
@@ -117,7 +139,8 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
                 signature[i] ^= last.Proof[i];
             }
 
-            var isProofValid = CryptographicOperations.FixedTimeEquals(hash.Digest(signature), _credential.StoredKey.Span);
+            var isProofValid = CryptographicOperations.FixedTimeEquals(
+                hash.Digest(signature), _credential.StoredKey.Span);
             var serverSignature = hash.Hmac(_credential.ServerKey.Span, authMessage);
             if (!isProofValid || !_userExists)
             {

@@ -11,8 +11,11 @@ internal sealed record ClientFirst(string Header, string Bare, string ActAs, str
     /// <summary>Kafka's extension for a login with a delegation token, whose id is then the name.</summary>
     public bool IsOfToken { get; private init; }
 
-    /// <param name="user">The user, if the protocol has named it already; the name in the message is then ignored.</param>
-    public static bool TryRead(ReadOnlySpan<byte> message, [NotNullWhen(true)] out ClientFirst? first, out string problem, string? user = null)
+    /// <param name="user">
+    /// The user, if the protocol has named it already; the name in the message is then ignored.
+    /// </param>
+    public static bool TryRead(
+        ReadOnlySpan<byte> message, [NotNullWhen(true)] out ClientFirst? first, out string problem, string? user = null)
     {
         first = null;
         problem = "the first message of SCRAM has a name and a nonce, as in n,,n=alice,r=abc";
@@ -48,7 +51,10 @@ internal sealed record ClientFirst(string Header, string Bare, string ActAs, str
             return false;
         }
 
-        first = new ClientFirst($"{binding},{actAs},", bare, actAsName ?? "", user, nonce[2..]) { IsOfToken = extensions.Contains("tokenauth=true") };
+        first = new ClientFirst($"{binding},{actAs},", bare, actAsName ?? "", user, nonce[2..])
+        {
+            IsOfToken = extensions.Contains("tokenauth=true"),
+        };
         return true;
     }
 

@@ -13,11 +13,13 @@ public interface IScramCredentials
 }
 
 /// <summary>
-/// Finds a credential for every name. An unknown user gets an invented one that no password matches and that is the same at each login.
+/// Finds a credential for every name. An unknown user gets an invented one that no password matches and that is the
+/// same at each login.
 /// </summary>
 /// <remarks>
-/// Otherwise SCRAM's first response, which contains the user's salt, would reveal whether a user exists. Invented salts are derived from a secret that
-/// all nodes share: the server key of a real credential. The iteration count is taken from that credential too.
+/// Otherwise SCRAM's first response, which contains the user's salt, would reveal whether a user exists. Invented salts
+/// are derived from a secret that all nodes share: the server key of a real credential. The iteration count is taken
+/// from that credential too.
 /// </remarks>
 public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
 {
@@ -38,11 +40,14 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
         var key = template is null ? _keyWithoutUsers : template.ServerKey.Span;
         var seed = hash.Hmac(key, Encoding.UTF8.GetBytes("salt of " + user));
         var salt = seed.AsMemory(0, Math.Clamp(template?.Salt.Length ?? 16, 1, seed.Length));
-        return new ScramCredential(salt, hash.Digest(seed), seed, template?.Iterations ?? ScramCredential.MinIterations);
+        return new ScramCredential(
+            salt, hash.Digest(seed), seed, template?.Iterations ?? ScramCredential.MinIterations);
     }
 }
 
-/// <summary>Verifies clear-text passwords against SCRAM credentials, so that all mechanisms share one set of users.</summary>
+/// <summary>
+/// Verifies clear-text passwords against SCRAM credentials, so that all mechanisms share one set of users.
+/// </summary>
 /// <remarks>Each check takes thousands of hash iterations, for unknown users too.</remarks>
 public sealed class ScramPasswords(IEnumerable<ScramUsers> users) : IPasswords
 {
@@ -50,7 +55,8 @@ public sealed class ScramPasswords(IEnumerable<ScramUsers> users) : IPasswords
 
     public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
-        // A user may have one credential per hash, with different passwords. All are tried, so that timing does not reveal which exist.
+        // A user may have one credential per hash, with different passwords. All are tried, so that timing does not
+        // reveal which exist.
         var isCorrect = false;
         foreach (var scramUsers in _users)
         {

@@ -1,22 +1,29 @@
 namespace Milena.Security.Authentication;
 
 /// <summary>
-/// Lets a broker log in on behalf of its node's services, and of users that logged in to that node over HTTP, so that their access rules apply at
-/// every broker. No other client may act as another principal.
+/// Lets a broker log in on behalf of its node's services, and of users that logged in to that node over HTTP, so that
+/// their access rules apply at every broker. No other client may act as another principal.
 /// </summary>
 /// <param name="isBroker">Whether an authenticated user has the permissions of a broker.</param>
 /// <param name="speaksForUsers">
-/// Whether such a broker may act as any user; null for never. It should be true only for a principal that could grant itself every permission or
-/// change any user's password anyway. Also called for a service: only such a broker may act as a service that has this power.
+/// Whether such a broker may act as any user; null for never. It should be true only for a principal that could grant
+/// itself every permission or change any user's password anyway. Also called for a service: only such a broker may act
+/// as a service that has this power.
 /// </param>
-public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, Func<Principal, ClientOrigin, bool>? speaksForUsers = null)
+public sealed class ServiceLogins(
+    Func<Principal, ClientOrigin, bool> isBroker, Func<Principal, ClientOrigin, bool>? speaksForUsers = null)
 {
     /// <summary>For mechanisms through which services cannot log in.</summary>
     internal static ServiceLogins None { get; } = new((_, _) => false);
 
-    /// <summary>Whether a login could ever act as that name: it is empty, the user itself, or a principal of type Service or User.</summary>
+    /// <summary>
+    /// Whether a login could ever act as that name: it is empty, the user itself, or a principal of type Service or
+    /// User.
+    /// </summary>
     internal static bool IsValidActAs(string user, string actAs) =>
-        actAs.Length == 0 || actAs == user || Requester.Parse(actAs).Principal.Type is Principal.ServiceType or Principal.UserType;
+        actAs.Length == 0
+        || actAs == user
+        || Requester.Parse(actAs).Principal.Type is Principal.ServiceType or Principal.UserType;
 
     /// <summary>Called after the user has authenticated.</summary>
     /// <param name="actAs">Empty for the user itself, else a principal or a <see cref="Requester"/>.</param>
@@ -28,7 +35,9 @@ public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, 
         }
 
         var (target, host) = Requester.Parse(actAs);
-        if (IsValidActAs(user, actAs) && isBroker(Principal.User(user), origin) && MayImpersonate(target, host, user, origin))
+        if (IsValidActAs(user, actAs)
+            && isBroker(Principal.User(user), origin)
+            && MayImpersonate(target, host, user, origin))
         {
             return new ExchangeStep.Accepted(target, last) { Host = host };
         }
@@ -37,8 +46,8 @@ public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, 
     }
 
     /// <remarks>
-    /// A service may only have its broker's address, unless the broker may act as any user: from another host the service might
-    /// have more permissions.
+    /// A service may only have its broker's address, unless the broker may act as any user: from another host the
+    /// service might have more permissions.
     /// </remarks>
     private bool MayImpersonate(Principal target, string? host, string user, ClientOrigin origin)
     {

@@ -3,18 +3,23 @@ using System.Collections.Immutable;
 
 namespace Milena.Security.Quotas;
 
-/// <summary>Enforces client quotas on this broker: counts each client's usage and computes how long to throttle it.</summary>
+/// <summary>
+/// Enforces client quotas on this broker: counts each client's usage and computes how long to throttle it.
+/// </summary>
 /// <remarks>
-/// The most specific quota applies, in Kafka's order: user and client id, then user, then client id. Clients that match the same named entity share
-/// its quota. Under a default quota, each user or client id gets its own.
+/// The most specific quota applies, in Kafka's order: user and client id, then user, then client id. Clients that match
+/// the same named entity share its quota. Under a default quota, each user or client id gets its own.
 /// </remarks>
 /// <param name="quotas">Returns the current quotas: the same object until they change.</param>
 /// <param name="window">A client may use this much time's quota in one burst.</param>
 public sealed class ClientQuotas(
-    Func<ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>> quotas, TimeSpan window, TimeProvider time)
+    Func<ImmutableDictionary<QuotaEntity, ImmutableSortedDictionary<string, double>>> quotas,
+    TimeSpan window,
+    TimeProvider time)
 {
     /// <summary>
-    /// Clients choose their ids, so buckets need a limit. Beyond it, new client ids share one bucket per user, and new addresses share one bucket.
+    /// Clients choose their ids, so buckets need a limit. Beyond it, new client ids share one bucket per user, and new
+    /// addresses share one bucket.
     /// </summary>
     private const int MaxBuckets = 50_000;
 
@@ -86,7 +91,9 @@ public sealed class ClientQuotas(
         return (int)Math.Clamp(bytes, 1, int.MaxValue);
     }
 
-    /// <summary>As <see cref="TryTake(string, Principal, string?, double)"/> for one new connection from an address.</summary>
+    /// <summary>
+    /// As <see cref="TryTake(string, Principal, string?, double)"/> for one new connection from an address.
+    /// </summary>
     public TimeSpan TryConnect(string address)
     {
         var currentQuotas = quotas();
@@ -166,7 +173,8 @@ public sealed class ClientQuotas(
                 return false;
             }
 
-            return currentQuotas.TryGetValue(new QuotaEntity(userPart, clientIdPart, null), out var rates) && rates.TryGetValue(key, out rate);
+            return currentQuotas.TryGetValue(new QuotaEntity(userPart, clientIdPart, null), out var rates)
+                && rates.TryGetValue(key, out rate);
         }
     }
 
@@ -186,7 +194,8 @@ public sealed class ClientQuotas(
         }
 
         var key = Volatile.Read(ref _bucketCount) < MaxBuckets ? holder : holder with { ClientId = null, Ip = null };
-        // These two kinds of usage are never refused, so clients that reconnect instead of pausing could run up any debt.
+        // These two kinds of usage are never refused, so clients that reconnect instead of pausing could run up any
+        // debt.
         var forgetsDebt = holder.Key is QuotaKeys.ProducerByteRate or QuotaKeys.RequestPercentage;
         var bucket = new TokenBucket(now, GetBurst(rate), forgetsDebt ? window : null);
         var storedBucket = _buckets.GetOrAdd(key, bucket);

@@ -7,7 +7,9 @@ public readonly record struct QuotaPart(string? Name)
     public override string ToString() => Name ?? "<default>";
 }
 
-/// <summary>The entity that a quota applies to: a user, a client id, both together, or an address. Unused parts are null.</summary>
+/// <summary>
+/// The entity that a quota applies to: a user, a client id, both together, or an address. Unused parts are null.
+/// </summary>
 public sealed record QuotaEntity(QuotaPart? User, QuotaPart? ClientId, QuotaPart? Ip)
 {
     public const string UserType = "user";
@@ -83,5 +85,6 @@ public sealed record QuotaEntity(QuotaPart? User, QuotaPart? ClientId, QuotaPart
         return (new QuotaEntity(user, clientId, ip), null);
     }
 
-    public override string ToString() => string.Join(", ", Parts.Select(part => $"{part.Type} {new QuotaPart(part.Name)}"));
+    public override string ToString() =>
+        string.Join(", ", Parts.Select(part => $"{part.Type} {new QuotaPart(part.Name)}"));
 }

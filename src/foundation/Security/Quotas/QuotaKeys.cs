@@ -24,10 +24,13 @@ public static class QuotaKeys
     private const double IntegerTolerance = 1e-6;
 
     /// <summary>Whether the quota takes whole numbers only.</summary>
-    private static bool IsIntegerQuota(string key) => key is ProducerByteRate or ConsumerByteRate or ConnectionCreationRate;
+    private static bool IsIntegerQuota(string key) =>
+        key is ProducerByteRate or ConsumerByteRate or ConnectionCreationRate;
 
     public static IReadOnlyList<string> Of(QuotaEntity entity) =>
-        entity.Ip is null ? [ProducerByteRate, ConsumerByteRate, RequestPercentage, ControllerMutationRate] : [ConnectionCreationRate];
+        entity.Ip is null
+            ? [ProducerByteRate, ConsumerByteRate, RequestPercentage, ControllerMutationRate]
+            : [ConnectionCreationRate];
 
     /// <returns>Null for a value that can be set, else what is wrong with it.</returns>
     public static string? Check(QuotaEntity entity, string key, double value)

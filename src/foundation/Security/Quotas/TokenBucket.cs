@@ -1,8 +1,12 @@
 namespace Milena.Security.Quotas;
 
-/// <summary>Computes the pause that keeps average usage within a rate. The bucket holds a few seconds of tokens, for bursts.</summary>
+/// <summary>
+/// Computes the pause that keeps average usage within a rate. The bucket holds a few seconds of tokens, for bursts.
+/// </summary>
 /// <remarks>Thread-safe. Usage beyond the content is a debt, which later refills pay off.</remarks>
-/// <param name="debtPeriod">Only usage of the current and the previous period of this length is owed; null if all usage is.</param>
+/// <param name="debtPeriod">
+/// Only usage of the current and the previous period of this length is owed; null if all usage is.
+/// </param>
 internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod)
 {
     private readonly Lock _gate = new();

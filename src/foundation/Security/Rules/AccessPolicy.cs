@@ -19,7 +19,8 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
 
     /// <summary>Whether this rule by itself allows or denies the operation.</summary>
     public bool Applies(AccessRule rule, Requester client, Operation operation, Resource resource) =>
-        new CompiledRules([rule], Directory).Decide(client.Principal, client.Host, operation, resource) != AclDecision.NoRule;
+        new CompiledRules([rule], Directory).Decide(client.Principal, client.Host, operation, resource)
+        != AclDecision.NoRule;
 
     /// <summary>The authorizer of a broker with these settings.</summary>
     /// <param name="rules">Returns the current rules: the same object until they change.</param>
@@ -28,17 +29,21 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
 
     /// <summary>Decides as a broker does, and names the reason. For people: it is far too slow for requests.</summary>
     /// <param name="rules">At least all rules that are in force for the resource and for the cluster.</param>
-    public AccessDecision Explain(IReadOnlyList<AccessRule> rules, Requester client, Operation operation, Resource resource)
+    public AccessDecision Explain(
+        IReadOnlyList<AccessRule> rules, Requester client, Operation operation, Resource resource)
     {
         KeyValuePair<Guid, AccessRule>[] keyedRules = [.. rules.Select(rule => KeyValuePair.Create(Guid.Empty, rule))];
-        // The broker's own authorizer gives the result. The rest only finds the reason, so that the two cannot disagree.
+        // The broker's own authorizer gives the result. The rest only finds the reason, so that the two cannot
+        // disagree.
         var isAllowed = AuthorizerOf(() => keyedRules).IsAllowed(client.Principal, client.Host, operation, resource);
-        var isAllowedByRules = new RuleAuthorizer(() => keyedRules, [], AllowWithoutRule, Directory).IsAllowed(client.Principal, client.Host, operation, resource);
+        var isAllowedByRules = new RuleAuthorizer(() => keyedRules, [], AllowWithoutRule, Directory)
+            .IsAllowed(client.Principal, client.Host, operation, resource);
         var permission = isAllowed ? RulePermission.Allow : RulePermission.Deny;
         var decidingRules = rules
             .Where(rule => Applies(rule, client, operation, resource) && rule.Permission == permission)
             .ToList();
-        var isSuperUser = new RuleAuthorizer(() => keyedRules, SuperUsers, AllowWithoutRule, Directory).IsSuperUser(client.Principal);
+        var isSuperUser = new RuleAuthorizer(() => keyedRules, SuperUsers, AllowWithoutRule, Directory)
+            .IsSuperUser(client.Principal);
         if (isAllowed && isSuperUser)
         {
             return new(IsAllowed: true, AccessReason.SuperUser, []);
@@ -65,7 +70,9 @@ public enum AccessReason
     /// <summary>Rules allow it, or deny it.</summary>
     Rule,
 
-    /// <summary>No rule applies. The operation is allowed only on a resource without any rule, and only if the settings say so.</summary>
+    /// <summary>
+    /// No rule applies. The operation is allowed only on a resource without any rule, and only if the settings say so.
+    /// </summary>
     NoRule,
     SuperUser,
 

@@ -18,11 +18,18 @@ public enum RulePermission : sbyte
 }
 
 /// <summary>One entry of an access control list, in Kafka's terms.</summary>
-/// <param name="Principal">In text form, such as <c>User:alice</c> or <c>Group:sales</c>; <c>User:*</c> is every principal.</param>
+/// <param name="Principal">
+/// In text form, such as <c>User:alice</c> or <c>Group:sales</c>; <c>User:*</c> is every principal.
+/// </param>
 /// <param name="Host">A client's address, or <c>*</c>.</param>
 /// <param name="Operation">With <see cref="Operation.All"/> the rule is for each of them.</param>
 public sealed record AccessRule(
-    ResourceType ResourceType, string ResourceName, RulePattern Pattern, string Principal, string Host, Operation Operation,
+    ResourceType ResourceType,
+    string ResourceName,
+    RulePattern Pattern,
+    string Principal,
+    string Host,
+    Operation Operation,
     RulePermission Permission)
 {
     public const string Any = "*";

@@ -8,7 +8,8 @@ internal enum AclDecision
 }
 
 /// <summary>
-/// Rules indexed by principal, resource type and name, so that a check reads only a few of them, however many there are. Immutable.
+/// Rules indexed by principal, resource type and name, so that a check reads only a few of them, however many there
+/// are. Immutable.
 /// </summary>
 internal sealed class CompiledRules
 {
@@ -29,13 +30,17 @@ internal sealed class CompiledRules
             .Where(entry => Enum.IsDefined(entry.Rule.ResourceType))
             .ToList();
         _byPrincipal = parsed.GroupBy(entry => entry.Principal)
-            .ToDictionary(group => group.Key, group => IndexByResourceType(group.Select(entry => entry.Rule)), Principal.ByName);
-        _byGroup = _byPrincipal.Where(pair => pair.Key.Type == Principal.GroupType).ToDictionary(pair => pair.Key.Name, pair => pair.Value);
+            .ToDictionary(
+                group => group.Key, group => IndexByResourceType(group.Select(entry => entry.Rule)), Principal.ByName);
+        _byGroup = _byPrincipal.Where(pair => pair.Key.Type == Principal.GroupType)
+            .ToDictionary(pair => pair.Key.Name, pair => pair.Value);
         _groupDenyRules = IndexByResourceType(
-            parsed.Where(entry => entry is { Principal.Type: Principal.GroupType, Rule.Permission: RulePermission.Deny })
+            parsed.Where(
+                entry => entry is { Principal.Type: Principal.GroupType, Rule.Permission: RulePermission.Deny })
                 .Select(entry => entry.Rule));
         _directory = directory;
-        _wildcardUserRules = _byPrincipal.GetValueOrDefault(Principal.Parse(AccessRule.Everyone)) ?? new NamedRules?[ResourceTypeCount];
+        _wildcardUserRules = _byPrincipal.GetValueOrDefault(Principal.Parse(AccessRule.Everyone))
+            ?? new NamedRules?[ResourceTypeCount];
         _allRules = IndexByResourceType(parsed.Select(entry => entry.Rule));
     }
 
@@ -82,13 +87,16 @@ internal sealed class CompiledRules
         return names.Any(name => Decide(principal, host, operation, new Resource(type, name)) == AclDecision.Allowed);
     }
 
-    private IReadOnlyList<string>? FindDirectoryGroups(Principal principal) => _directory is null ? Array.Empty<string>() : _directory.Of(principal.Name);
+    private IReadOnlyList<string>? FindDirectoryGroups(Principal principal) =>
+        _directory is null ? Array.Empty<string>() : _directory.Of(principal.Name);
 
-    private void CollectGroupPermissions(IReadOnlyList<string> groups, string host, Resource resource, ref Permissions permissions)
+    private void CollectGroupPermissions(
+        IReadOnlyList<string> groups, string host, Resource resource, ref Permissions permissions)
     {
         if (groups.Count > 0)
         {
-            _byGroup.GetValueOrDefault(AccessRule.Any)?[(int)resource.Type]?.Collect(resource.Name, host, ref permissions);
+            _byGroup.GetValueOrDefault(AccessRule.Any)?[(int)resource.Type]?.Collect(
+                resource.Name, host, ref permissions);
         }
 
         for (var i = 0; i < groups.Count; i++)

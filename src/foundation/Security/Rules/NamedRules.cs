@@ -22,7 +22,9 @@ internal sealed class NamedRules
         _byName = byIsPrefixed[false].GroupBy(rule => rule.ResourceName)
             .ToDictionary(group => group.Key, group => new HostRules(group), StringComparer.Ordinal);
         _byName.Remove(AccessRule.Any, out _forAllNames);
-        var prefixes = byIsPrefixed[true].GroupBy(rule => rule.ResourceName).OrderBy(group => group.Key, StringComparer.Ordinal).ToList();
+        var prefixes = byIsPrefixed[true].GroupBy(rule => rule.ResourceName)
+            .OrderBy(group => group.Key, StringComparer.Ordinal)
+            .ToList();
         _prefixes = [.. prefixes.Select(group => group.Key)];
         _byPrefix = [.. prefixes.Select(group => new HostRules(group))];
         _parentIndexes = new int[_prefixes.Length];
@@ -32,10 +34,14 @@ internal sealed class NamedRules
         }
     }
 
-    /// <summary>One example name for each literal or prefix rule: the literal name, or the prefix extended to a name that is in no rule.</summary>
+    /// <summary>
+    /// One example name for each literal or prefix rule: the literal name, or the prefix extended to a name that is in
+    /// no rule.
+    /// </summary>
     public IEnumerable<string> Examples => _byName.Keys.Concat(_prefixes.Select(prefix => prefix + Unnamed));
 
-    public bool HasAny(string name) => _forAllNames is not null || _byName.ContainsKey(name) || FindLongestPrefix(name) >= 0;
+    public bool HasAny(string name) =>
+        _forAllNames is not null || _byName.ContainsKey(name) || FindLongestPrefix(name) >= 0;
 
     /// <summary>Adds the permissions of all rules that match the name and the host.</summary>
     public void Collect(string name, string host, ref Permissions permissions)
@@ -53,8 +59,9 @@ internal sealed class NamedRules
     }
 
     /// <summary>
-    /// The index of the name's longest prefix, or -1. A name's prefixes sort before it, and every entry between the longest prefix and the name
-    /// starts with that prefix. So the entry before the name is the longest prefix, or leads to it through its own shorter prefixes.
+    /// The index of the name's longest prefix, or -1. A name's prefixes sort before it, and every entry between the
+    /// longest prefix and the name starts with that prefix. So the entry before the name is the longest prefix, or
+    /// leads to it through its own shorter prefixes.
     /// </summary>
     private int FindLongestPrefix(string name)
     {
@@ -105,7 +112,8 @@ internal sealed class HostRules
             }
 
             _byHost ??= new(StringComparer.Ordinal);
-            System.Runtime.InteropServices.CollectionsMarshal.GetValueRefOrAddDefault(_byHost, rule.Host, out _).Add(rule);
+            System.Runtime.InteropServices.CollectionsMarshal.GetValueRefOrAddDefault(_byHost, rule.Host, out _)
+                .Add(rule);
         }
     }
 

@@ -4,20 +4,29 @@ namespace Milena.Security.Rules;
 
 /// <summary>Decides by access rules, as Kafka's own authorizer does.</summary>
 /// <remarks>
-/// A deny rule wins over all allow rules. A resource without any rule is open only to super users, or to all if the settings say so. The rules are
-/// compiled at the first check after a change, so that a thousand changes in a row cost one compilation.
+/// A deny rule wins over all allow rules. A resource without any rule is open only to super users, or to all if the
+/// settings say so. The rules are compiled at the first check after a change, so that a thousand changes in a row cost
+/// one compilation.
 /// </remarks>
 /// <param name="rules">Returns the current rules: the same object until they change.</param>
 /// <param name="superUsers">Principals in text form that may do everything (<c>super.users</c>).</param>
-/// <param name="allowWithoutRule">Whether a resource that no rule matches is open to all (<c>allow.everyone.if.no.acl.found</c>).</param>
+/// <param name="allowWithoutRule">
+/// Whether a resource that no rule matches is open to all (<c>allow.everyone.if.no.acl.found</c>).
+/// </param>
 /// <param name="directory">Null where only tokens name groups.</param>
 public sealed class RuleAuthorizer(
-    Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules, IEnumerable<string> superUsers, bool allowWithoutRule, IUserGroups? directory = null)
+    Func<IEnumerable<KeyValuePair<Guid, AccessRule>>> rules,
+    IEnumerable<string> superUsers,
+    bool allowWithoutRule,
+    IUserGroups? directory = null)
     : IAuthorizer
 {
-    private readonly FrozenSet<Principal> _superUsers = superUsers.Select(Principal.Parse).ToFrozenSet(Principal.ByName);
+    private readonly FrozenSet<Principal> _superUsers = superUsers.Select(Principal.Parse)
+        .ToFrozenSet(Principal.ByName);
     private readonly FrozenSet<string> _superGroups =
-        superUsers.Select(Principal.Parse).Where(principal => principal.Type == Principal.GroupType).Select(principal => principal.Name)
+        superUsers.Select(Principal.Parse)
+            .Where(principal => principal.Type == Principal.GroupType)
+            .Select(principal => principal.Name)
             .ToFrozenSet();
 
     private readonly Lock _compileLock = new();
@@ -33,9 +42,13 @@ public sealed class RuleAuthorizer(
             _ => IsSuperUser(principal),
         };
 
-    /// <remarks>Also checks a name that is in no rule: a client that is allowed on resources without a rule is allowed on some resource.</remarks>
+    /// <remarks>
+    /// Also checks a name that is in no rule: a client that is allowed on resources without a rule is allowed on some
+    /// resource.
+    /// </remarks>
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
-        IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed)) || CurrentRules.IsAllowedSomewhere(principal, host, operation, type);
+        IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed))
+        || CurrentRules.IsAllowedSomewhere(principal, host, operation, type);
 
     internal bool IsSuperUser(Principal principal)
     {

@@ -2,10 +2,17 @@ namespace Milena.Security.Rules;
 
 /// <summary>The filter of DescribeAcls and DeleteAcls. Null, or the number 1, matches any value.</summary>
 /// <param name="Pattern">
-/// 3 and 4 as in <see cref="RulePattern"/>, 1 for either, 2 for all rules that are in force for a resource of that name.
+/// 3 and 4 as in <see cref="RulePattern"/>, 1 for either, 2 for all rules that are in force for a resource of that
+/// name.
 /// </param>
 public sealed record RuleFilter(
-    sbyte ResourceType, string? ResourceName, sbyte Pattern, string? Principal, string? Host, sbyte Operation, sbyte Permission)
+    sbyte ResourceType,
+    string? ResourceName,
+    sbyte Pattern,
+    string? Principal,
+    string? Host,
+    sbyte Operation,
+    sbyte Permission)
 {
     private const sbyte Any = 1;
     private const sbyte InForce = 2;

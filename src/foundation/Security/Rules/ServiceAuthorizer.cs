@@ -3,10 +3,12 @@ using Milena.Security.Auditing;
 namespace Milena.Security.Rules;
 
 /// <summary>
-/// The ACLs, plus fixed rights for three services: the registry and the audit may use their topics, and the metrics may describe everything and
-/// read topics.
+/// The ACLs, plus fixed rights for three services: the registry and the audit may use their topics, and the metrics may
+/// describe everything and read topics.
 /// </summary>
-/// <remarks>Services get no more than that, because any principal with ClusterAction, such as a broker, can log in as a service.</remarks>
+/// <remarks>
+/// Services get no more than that, because any principal with ClusterAction, such as a broker, can log in as a service.
+/// </remarks>
 internal sealed class ServiceAuthorizer(IAuthorizer rules, string? auditTopic) : IAuthorizer
 {
     private const string SchemasTopic = "_schemas";

@@ -33,12 +33,20 @@ public sealed class JsonWebKey
         try
         {
             using var document = JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 16 });
-            if (document.RootElement.ValueKind != JsonValueKind.Object || !document.RootElement.TryGetProperty("keys", out var keys) || keys.ValueKind != JsonValueKind.Array)
+            if (document.RootElement.ValueKind != JsonValueKind.Object
+                || !document.RootElement.TryGetProperty("keys", out var keys)
+                || keys.ValueKind != JsonValueKind.Array)
             {
                 throw new FormatException("The set of keys has no list 'keys'.");
             }
 
-            return [.. keys.EnumerateArray().Where(key => key.ValueKind == JsonValueKind.Object).Select(ReadKey).OfType<JsonWebKey>()];
+            return
+            [
+                .. keys.EnumerateArray()
+                    .Where(key => key.ValueKind == JsonValueKind.Object)
+                    .Select(ReadKey)
+                    .OfType<JsonWebKey>(),
+            ];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {

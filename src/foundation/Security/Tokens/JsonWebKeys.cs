@@ -2,14 +2,23 @@ namespace Milena.Security.Tokens;
 
 /// <summary>The keys of an issuer. They are reloaded periodically, and when a token names an unknown key.</summary>
 /// <remarks>
-/// Tokens with made-up key ids cause at most one request to the issuer per pause. Loaded keys stay valid while the issuer is unreachable.
+/// Tokens with made-up key ids cause at most one request to the issuer per pause. Loaded keys stay valid while the
+/// issuer is unreachable.
 /// </remarks>
 /// <param name="read">Fetches the set of keys as text.</param>
 /// <param name="failed">Receives the error when the keys cannot be read, for logging.</param>
-/// <param name="refresh">After so long the keys are read again (<c>sasl.oauthbearer.jwks.endpoint.refresh.ms</c>).</param>
-/// <param name="pause">The minimum time between two reads (<c>sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms</c>).</param>
+/// <param name="refresh">
+/// After so long the keys are read again (<c>sasl.oauthbearer.jwks.endpoint.refresh.ms</c>).
+/// </param>
+/// <param name="pause">
+/// The minimum time between two reads (<c>sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms</c>).
+/// </param>
 public sealed class JsonWebKeys(
-    Func<CancellationToken, Task<string>> read, Action<Exception> failed, TimeSpan refresh, TimeSpan pause, TimeProvider time)
+    Func<CancellationToken, Task<string>> read,
+    Action<Exception> failed,
+    TimeSpan refresh,
+    TimeSpan pause,
+    TimeProvider time)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -20,7 +29,8 @@ public sealed class JsonWebKeys(
 
     /// <param name="id">The token's key id; null if it has none, so that every key is a candidate.</param>
     /// <returns>The keys that may have signed a token, or why there are none.</returns>
-    public async ValueTask<(IReadOnlyList<JsonWebKey> Keys, string? Wrong)> FindAsync(string? id, CancellationToken cancellation)
+    public async ValueTask<(IReadOnlyList<JsonWebKey> Keys, string? Wrong)> FindAsync(
+        string? id, CancellationToken cancellation)
     {
         var cachedKeys = FindCandidateKeys(id);
         var age = Age;
@@ -71,7 +81,8 @@ public sealed class JsonWebKeys(
         }
     }
 
-    private List<JsonWebKey> FindCandidateKeys(string? id) => [.. _keys.Where(key => id is null || key.Id is null || key.Id == id)];
+    private List<JsonWebKey> FindCandidateKeys(string? id) =>
+        [.. _keys.Where(key => id is null || key.Id is null || key.Id == id)];
 
     /// <returns>Completes with whether the keys could be read.</returns>
     private Task<bool> ReloadIfDueAsync(TimeSpan age)

@@ -5,7 +5,10 @@ using System.Text.Json;
 
 namespace Milena.Security.Tokens;
 
-/// <summary>A token in the compact form of JSON Web Signature (RFC 7515): header, claims and signature. Nothing in it is checked yet.</summary>
+/// <summary>
+/// A token in the compact form of JSON Web Signature (RFC 7515): header, claims and signature. Nothing in it is checked
+/// yet.
+/// </summary>
 /// <param name="Signed">The text that the signature is for.</param>
 internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, string Signed, byte[] Signature)
 {
@@ -37,7 +40,9 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     /// <returns>Null if the claim is missing or is not a string.</returns>
     public string? GetString(string claim) => ReadString(Claims, claim);
 
-    /// <summary>The members of a claim that is a string, a list, or a space-separated string such as <c>scope</c>.</summary>
+    /// <summary>
+    /// The members of a claim that is a string, a list, or a space-separated string such as <c>scope</c>.
+    /// </summary>
     public IReadOnlyList<string> GetList(string claim, bool splits)
     {
         if (!Claims.TryGetProperty(claim, out var value))
@@ -59,8 +64,14 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
         }
     }
 
-    /// <summary>The texts of a claim that is a text or a list of texts. Dots lead into objects, unless a claim has the whole name.</summary>
-    /// <returns>Empty if the claim is missing. Null if it has another form, or the token only says where to fetch it (<c>_claim_names</c>).</returns>
+    /// <summary>
+    /// The texts of a claim that is a text or a list of texts. Dots lead into objects, unless a claim has the whole
+    /// name.
+    /// </summary>
+    /// <returns>
+    /// Empty if the claim is missing. Null if it has another form, or the token only says where to fetch it
+    /// (<c>_claim_names</c>).
+    /// </returns>
     public IReadOnlyList<string>? GetNames(string claim)
     {
         if (!Claims.TryGetProperty(claim, out var value))
@@ -97,7 +108,9 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
         }
 
         const double lastSecondOfYear9999 = 253402300799;
-        if (value.ValueKind != JsonValueKind.Number || !value.TryGetDouble(out var seconds) || seconds is not (>= 0 and <= lastSecondOfYear9999))
+        if (value.ValueKind != JsonValueKind.Number
+            || !value.TryGetDouble(out var seconds)
+            || seconds is not (>= 0 and <= lastSecondOfYear9999))
         {
             return false;
         }

@@ -6,7 +6,9 @@ public sealed record TokenRules
     /// <summary>Null for any (<c>sasl.oauthbearer.expected.issuer</c>).</summary>
     public string? Issuer { get; init; }
 
-    /// <summary>The token has to be for one of them; empty for any (<c>sasl.oauthbearer.expected.audience</c>).</summary>
+    /// <summary>
+    /// The token has to be for one of them; empty for any (<c>sasl.oauthbearer.expected.audience</c>).
+    /// </summary>
     public IReadOnlyList<string> Audiences { get; init; } = [];
 
     /// <summary>The claim with the name of the user (<c>sasl.oauthbearer.sub.claim.name</c>).</summary>
@@ -15,20 +17,30 @@ public sealed record TokenRules
     /// <summary>The claim with the scopes (<c>sasl.oauthbearer.scope.claim.name</c>).</summary>
     public string ScopeClaim { get; init; } = "scope";
 
-    /// <summary>The claim with the user's groups; null if tokens name none (<c>confluent.oauth.groups.claim.name</c>).</summary>
+    /// <summary>
+    /// The claim with the user's groups; null if tokens name none (<c>confluent.oauth.groups.claim.name</c>).
+    /// </summary>
     public string? GroupsClaim { get; init; }
 
-    /// <summary>All of them have to be in the token (the option <c>unsecuredValidatorRequiredScope</c> of a login).</summary>
+    /// <summary>
+    /// All of them have to be in the token (the option <c>unsecuredValidatorRequiredScope</c> of a login).
+    /// </summary>
     public IReadOnlyList<string> Scopes { get; init; } = [];
 
-    /// <summary>How far the clocks of issuer and broker may differ (<c>sasl.oauthbearer.clock.skew.seconds</c>).</summary>
+    /// <summary>
+    /// How far the clocks of issuer and broker may differ (<c>sasl.oauthbearer.clock.skew.seconds</c>).
+    /// </summary>
     public TimeSpan ClockSkew { get; init; } = TimeSpan.FromSeconds(30);
 
     internal TokenValidation Validate(JsonWebToken token, DateTimeOffset now)
     {
-        if (!token.TryGetTime("exp", out var expires) || !token.TryGetTime("nbf", out var notBefore) || !token.TryGetTime("iat", out _) || expires is null)
+        if (!token.TryGetTime("exp", out var expires)
+            || !token.TryGetTime("nbf", out var notBefore)
+            || !token.TryGetTime("iat", out _)
+            || expires is null)
         {
-            return TokenValidation.Reject("the token has no time at which it expires (exp), or one of its times is no number");
+            return TokenValidation.Reject(
+                "the token has no time at which it expires (exp), or one of its times is no number");
         }
 
         var validUntil = expires.Value + ClockSkew;
@@ -88,7 +100,8 @@ public sealed class UnsecuredTokens(TokenRules rules, TimeProvider time) : IToke
 
         if (parsed.Algorithm != "none" || parsed.Signature.Length > 0)
         {
-            return TokenValidation.Reject("the token is signed, and this broker takes unsecured tokens only: set sasl.oauthbearer.jwks.endpoint.url");
+            return TokenValidation.Reject(
+                "the token is signed, and this broker takes unsecured tokens only: set sasl.oauthbearer.jwks.endpoint.url");
         }
 
         return rules.Validate(parsed, time.GetUtcNow());
@@ -106,9 +119,12 @@ public sealed class SignedTokens(JsonWebKeys keys, TokenRules rules, TimeProvide
         }
 
         // crit lists header extensions that must be understood. The broker supports none, so it refuses such a token.
-        if (parsed.Algorithm is not { } algorithm || !JsonWebKey.Knows(algorithm) || parsed.Header.TryGetProperty("crit", out _))
+        if (parsed.Algorithm is not { } algorithm
+            || !JsonWebKey.Knows(algorithm)
+            || parsed.Header.TryGetProperty("crit", out _))
         {
-            return TokenValidation.Reject("the token is not signed in a way that the broker accepts: RS, PS and ES with 256, 384 or 512");
+            return TokenValidation.Reject(
+                "the token is not signed in a way that the broker accepts: RS, PS and ES with 256, 384 or 512");
         }
 
         var (candidates, problem) = await keys.FindAsync(parsed.KeyId, cancellation).ConfigureAwait(false);

@@ -1,6 +1,8 @@
 namespace Milena.Wire;
 
-/// <summary>Notices of a mirrored partition's leader on which the mirror's supervisor acts. The texts are sent, and compared.</summary>
+/// <summary>
+/// Notices of a mirrored partition's leader on which the mirror's supervisor acts. The texts are sent, and compared.
+/// </summary>
 public static class MirrorNotices
 {
     /// <summary>The source has replaced records by later ones, which have not arrived.</summary>

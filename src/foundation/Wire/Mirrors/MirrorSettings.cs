@@ -27,7 +27,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         All = all.ToImmutableSortedDictionary(StringComparer.Ordinal);
         _topics = new(() => CompilePatterns("topics"));
         _excludedTopics = new(() => CompilePatterns("topics.exclude"));
-        _topicParts = new(() => [.. SplitPatterns("topics").Select(part => (part, new Lazy<NamePatterns>(() => new([part]))))]);
+        _topicParts = new(
+            () => [.. SplitPatterns("topics").Select(part => (part, new Lazy<NamePatterns>(() => new([part]))))]);
         _groups = new(() => CompilePatterns("groups"));
         _excludedGroups = new(() => CompilePatterns("groups.exclude"));
         _readerGroups = new(() => CompilePatterns("groups.readers"));
@@ -47,14 +48,19 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// <summary>The limit for the records of the whole mirror (<c>max.bytes.per.second</c>); null for none.</summary>
     public long? MaxBytesPerSecond => FindPositiveNumber("max.bytes.per.second", long.MaxValue);
 
-    /// <summary>How long nothing must be written to a topic of the source before it is switched (<c>switch.quiet.ms</c>).</summary>
+    /// <summary>
+    /// How long nothing must be written to a topic of the source before it is switched (<c>switch.quiet.ms</c>).
+    /// </summary>
     public TimeSpan SwitchQuiet => TimeSpan.FromMilliseconds(FindPositiveNumber("switch.quiet.ms", 3_600_000) ?? 2000);
 
     /// <summary>Whether any groups are copied.</summary>
     public bool HasGroups => Find("groups") is not null;
 
-    /// <summary>How long a consumer waits for its offsets while the source does not respond (<c>groups.wait.ms</c>).</summary>
-    public TimeSpan GroupsWait => TimeSpan.FromMilliseconds(FindPositiveNumber("groups.wait.ms", int.MaxValue) ?? 30_000);
+    /// <summary>
+    /// How long a consumer waits for its offsets while the source does not respond (<c>groups.wait.ms</c>).
+    /// </summary>
+    public TimeSpan GroupsWait =>
+        TimeSpan.FromMilliseconds(FindPositiveNumber("groups.wait.ms", int.MaxValue) ?? 30_000);
 
     /// <summary>Whether access rules, quotas and users are copied (<c>access</c>).</summary>
     public bool CopiesAccess => Find("access") == "true";
@@ -65,7 +71,9 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// <summary>The source's Connect worker (<c>connect.url</c>); null if connectors are not copied.</summary>
     public string? ConnectUrl => Find("connect.url");
 
-    /// <summary>The service id of the source's SQL servers (<c>sql.service.id</c>); null if statements are not copied.</summary>
+    /// <summary>
+    /// The service id of the source's SQL servers (<c>sql.service.id</c>); null if statements are not copied.
+    /// </summary>
     public string? SqlServiceId => Find("sql.service.id");
 
     /// <summary>A value as people may see it: null for a secret, and addresses without their logins.</summary>
@@ -82,7 +90,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 
     /// <summary>Whether <c>topics</c> and <c>topics.exclude</c> choose a topic.</summary>
     /// <remarks>
-    /// The topics of coordinators and of the schema registry are never chosen. Those of other services are chosen only by their exact names.
+    /// The topics of coordinators and of the schema registry are never chosen. Those of other services are chosen only
+    /// by their exact names.
     /// </remarks>
     public bool TakesTopic(string name)
     {
@@ -97,7 +106,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 
     /// <summary>The patterns of <c>topics</c> that choose none of some names. They may be mistyped.</summary>
     public IEnumerable<string> PatternsWithout(IReadOnlyCollection<string> topics) =>
-        _topicParts.Value.Where(part => !topics.Contains(part.Text) && !topics.Any(part.Pattern.Value.IsMatch)).Select(part => part.Text);
+        _topicParts.Value.Where(part => !topics.Contains(part.Text) && !topics.Any(part.Pattern.Value.IsMatch))
+            .Select(part => part.Text);
 
     /// <summary>Whether <c>groups</c> and <c>groups.exclude</c> choose a group.</summary>
     public bool TakesGroup(string name) => _groups.Value.IsMatch(name) && !_excludedGroups.Value.IsMatch(name);
@@ -105,7 +115,9 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// <summary>Whether <c>groups.readers</c> says that a group's application writes to no mirrored topic.</summary>
     public bool IsReaderGroup(string name) => _readerGroups.Value.IsMatch(name);
 
-    /// <summary>Whether <c>groups.writers</c> says that a group's application may write to any mirrored topic.</summary>
+    /// <summary>
+    /// Whether <c>groups.writers</c> says that a group's application may write to any mirrored topic.
+    /// </summary>
     public bool IsWriterGroup(string name) => _writerGroups.Value.IsMatch(name);
 
     /// <summary>Finds a mistake that shows without asking the source.</summary>
@@ -115,7 +127,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         try
         {
             // Reading a value parses its setting.
-            _ = (Security, MaxBytesPerSecond, SwitchQuiet, GroupsWait, _topics.Value, _excludedTopics.Value, _groups.Value, _excludedGroups.Value);
+            _ = (Security, MaxBytesPerSecond, SwitchQuiet, GroupsWait, _topics.Value, _excludedTopics.Value,
+                _groups.Value, _excludedGroups.Value);
             _ = (_readerGroups.Value, _writerGroups.Value);
         }
         catch (FormatException e)
@@ -180,7 +193,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     }
 
     /// <inheritdoc/>
-    public bool Equals(MirrorSettings? other) => other is not null && (ReferenceEquals(this, other) || All.SequenceEqual(other.All));
+    public bool Equals(MirrorSettings? other) =>
+        other is not null && (ReferenceEquals(this, other) || All.SequenceEqual(other.All));
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as MirrorSettings);
@@ -188,7 +202,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Servers, All.Count);
 
-    private static bool IsHttp(string url) => Uri.TryCreate(url, UriKind.Absolute, out var address) && address.Scheme is "http" or "https";
+    private static bool IsHttp(string url) =>
+        Uri.TryCreate(url, UriKind.Absolute, out var address) && address.Scheme is "http" or "https";
 
     [GeneratedRegex(@"://[^/\s]*@")]
     private static partial Regex LoginInUrl();
@@ -197,7 +212,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     [GeneratedRegex("://.*@", RegexOptions.Singleline)]
     private static partial Regex LoginInSetting();
 
-    [GeneratedRegex(@"^(?:_schemas_.*|_confluent.*|_redpanda\..*|(?:.*[-_])?connect-(?:configs?|offsets|status(?:es)?)|mm2-.*\.internal)$")]
+    [GeneratedRegex(
+        @"^(?:_schemas_.*|_confluent.*|_redpanda\..*|(?:.*[-_])?connect-(?:configs?|offsets|status(?:es)?)|mm2-.*\.internal)$")]
     private static partial Regex ServiceTopic();
 
     /// <summary>A comma that is not within braces or brackets.</summary>
@@ -206,7 +222,8 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 
     private bool IsListedByExactName(string topic) => _topicParts.Value.Exists(part => part.Text == topic);
 
-    private IEnumerable<string> SplitPatterns(string name) => Separator().Split(Find(name) ?? "").Select(part => part.Trim()).Where(part => part != "");
+    private IEnumerable<string> SplitPatterns(string name) =>
+        Separator().Split(Find(name) ?? "").Select(part => part.Trim()).Where(part => part != "");
 
     private NamePatterns CompilePatterns(string name)
     {
@@ -216,7 +233,9 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
-            throw new FormatException($"{name} takes regular expressions with commas in between, such as 'orders.*,payments'. {e.Message}", e);
+            throw new FormatException(
+                $"{name} takes regular expressions with commas in between, such as 'orders.*,payments'. {e.Message}",
+                e);
         }
     }
 

@@ -48,7 +48,9 @@ public enum MirrorAction : sbyte
     /// <summary>Begins or finishes a failback.</summary>
     Return = 6,
 
-    /// <summary>Creates mirrored topics. Only a mirror's supervisor may ask for this action and the following ones.</summary>
+    /// <summary>
+    /// Creates mirrored topics. Only a mirror's supervisor may ask for this action and the following ones.
+    /// </summary>
     AddTopics = 64,
 
     /// <summary>Adds partitions to mirrored topics.</summary>
@@ -80,7 +82,9 @@ public static class MirrorMarks
     /// <summary>When the topic began to take writes, in milliseconds since 1970.</summary>
     public const string SwitchedAt = "switch.at.ms";
 
-    /// <summary>The topic's highest leader epoch at the source. It is renewed when the source has used up half of the gap.</summary>
+    /// <summary>
+    /// The topic's highest leader epoch at the source. It is renewed when the source has used up half of the gap.
+    /// </summary>
     public const string SourceLeaderEpoch = "source.leader.epoch";
 
     /// <summary>How far the leader epochs of a mirrored topic lie above <see cref="SourceLeaderEpoch"/>.</summary>

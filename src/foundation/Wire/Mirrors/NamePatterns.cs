@@ -3,10 +3,14 @@ using System.Text.RegularExpressions;
 namespace Milena.Wire;
 
 /// <summary>Regular expressions of which one must match a whole name. <c>*</c> matches every name. Immutable.</summary>
-/// <remarks>A list may have thousands of plain names, which are more than one automaton can hold. They are looked up instead.</remarks>
+/// <remarks>
+/// A list may have thousands of plain names, which are more than one automaton can hold. They are looked up instead.
+/// </remarks>
 internal sealed partial class NamePatterns
 {
-    /// <summary>The plain names by their length, and then by the positions of their dots, each of which matches any character.</summary>
+    /// <summary>
+    /// The plain names by their length, and then by the positions of their dots, each of which matches any character.
+    /// </summary>
     private readonly ILookup<int, (int[] Dots, HashSet<string> Names)> _names;
 
     private readonly List<Regex> _expressions;
@@ -22,12 +26,14 @@ internal sealed partial class NamePatterns
     }
 
     public bool IsMatch(string name) =>
-        _names[name.Length].Any(shape => shape.Names.Contains(ReplaceWithDots(name, shape.Dots))) || _expressions.Exists(regex => regex.IsMatch(name));
+        _names[name.Length].Any(shape => shape.Names.Contains(ReplaceWithDots(name, shape.Dots)))
+        || _expressions.Exists(regex => regex.IsMatch(name));
 
     /// <summary>Parses the pattern alone first, so that a stray parenthesis cannot reach out of its group.</summary>
     private static string ToAlternative(string pattern) => pattern == "*" ? ".*" : $"(?:{new Regex(pattern)})";
 
-    private static int[] FindDotPositions(string name) => [.. Enumerable.Range(0, name.Length).Where(index => name[index] == '.')];
+    private static int[] FindDotPositions(string name) =>
+        [.. Enumerable.Range(0, name.Length).Where(index => name[index] == '.')];
 
     private static string ReplaceWithDots(string name, int[] dots)
     {

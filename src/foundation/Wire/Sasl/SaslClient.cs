@@ -13,7 +13,8 @@ public static class SaslClient
     internal const string Bearer = "OAUTHBEARER";
 
     /// <summary>
-    /// The fraction of a session's lifetime after which the client logs in again, so that the broker does not close the connection first.
+    /// The fraction of a session's lifetime after which the client logs in again, so that the broker does not close the
+    /// connection first.
     /// </summary>
     private const double RenewalFraction = 0.85;
 
@@ -22,10 +23,13 @@ public static class SaslClient
 
     /// <summary>Logs in on one connection.</summary>
     /// <returns>After how long the client should log in again; null for never.</returns>
-    /// <exception cref="LoginRefusedException">The broker refuses the login. The message contains the broker's reason.</exception>
+    /// <exception cref="LoginRefusedException">
+    /// The broker refuses the login. The message contains the broker's reason.
+    /// </exception>
     public static async Task<TimeSpan?> LogInAsync(SaslOptions options, SoleRequest ask, CancellationToken cancellation)
     {
-        var handshake = (SaslHandshakeResponse)await ask(ApiKey.SaslHandshake, new SaslHandshakeRequest { Mechanism = options.Mechanism })
+        var handshake = (SaslHandshakeResponse)await ask(
+            ApiKey.SaslHandshake, new SaslHandshakeRequest { Mechanism = options.Mechanism })
             .ConfigureAwait(false);
         if (handshake.ErrorCode == ErrorCode.UnsupportedSaslMechanism)
         {
@@ -63,7 +67,8 @@ public static class SaslClient
 
         async Task<SaslAuthenticateResponse> SendAsync(byte[] message)
         {
-            var response = (SaslAuthenticateResponse)await ask(ApiKey.SaslAuthenticate, new SaslAuthenticateRequest { AuthBytes = message })
+            var response = (SaslAuthenticateResponse)await ask(
+                ApiKey.SaslAuthenticate, new SaslAuthenticateRequest { AuthBytes = message })
                 .ConfigureAwait(false);
             if (response.ErrorCode != ErrorCode.None)
             {
@@ -90,7 +95,8 @@ public static class SaslClient
         }
         catch (Exception e) when (e is not IOException)
         {
-            // A failing or hanging identity provider may recover soon. Report an IOException, so that the login is retried like a lost connection.
+            // A failing or hanging identity provider may recover soon. Report an IOException, so that the login is
+            // retried like a lost connection.
             throw new IOException($"There is no token for authentication: {e.Message}", e);
         }
     }

@@ -5,7 +5,9 @@ namespace Milena.Wire;
 /// <summary>As which user a client logs in, and how. Names in parentheses are those of Kafka's settings.</summary>
 public sealed partial record SaslOptions
 {
-    /// <summary><c>PLAIN</c>, <c>SCRAM-SHA-256</c>, <c>SCRAM-SHA-512</c> or <c>OAUTHBEARER</c> (<c>sasl.mechanism</c>).</summary>
+    /// <summary>
+    /// <c>PLAIN</c>, <c>SCRAM-SHA-256</c>, <c>SCRAM-SHA-512</c> or <c>OAUTHBEARER</c> (<c>sasl.mechanism</c>).
+    /// </summary>
     public string Mechanism { get; init; } = "SCRAM-SHA-512";
 
     /// <summary>The user's name, for PLAIN and SCRAM.</summary>
@@ -15,13 +17,14 @@ public sealed partial record SaslOptions
     public string Password { get; init; } = "";
 
     /// <summary>
-    /// Whether <see cref="User"/> is the id of a delegation token, and <see cref="Password"/> its HMAC in Base64 (<c>tokenauth</c>). Only for SCRAM.
+    /// Whether <see cref="User"/> is the id of a delegation token, and <see cref="Password"/> its HMAC in Base64
+    /// (<c>tokenauth</c>). Only for SCRAM.
     /// </summary>
     public bool IsDelegationToken { get; init; }
 
     /// <summary>
-    /// The principal that the client acts as, optionally with that principal's address; empty for the user itself. Only Milena's brokers may use
-    /// this, for the services on their nodes.
+    /// The principal that the client acts as, optionally with that principal's address; empty for the user itself. Only
+    /// Milena's brokers may use this, for the services on their nodes.
     /// </summary>
     public string ActAs { get; init; } = "";
 
@@ -31,14 +34,17 @@ public sealed partial record SaslOptions
     /// <summary>Reads the login from Kafka's <c>sasl.*</c> settings.</summary>
     /// <param name="setting">The value of a setting by Kafka's name; null where it is not set.</param>
     /// <param name="mechanism">In place of <c>sasl.mechanism</c>.</param>
-    /// <exception cref="FormatException">A value is missing, or not understood; the message names its setting.</exception>
+    /// <exception cref="FormatException">
+    /// A value is missing, or not understood; the message names its setting.
+    /// </exception>
     public static SaslOptions From(Func<string, string?> setting, string? mechanism = null)
     {
         // sasl.mechanisms is librdkafka's name. Kafka's default is GSSAPI, which is not supported here.
         mechanism ??= setting("sasl.mechanism") ?? setting("sasl.mechanisms") ?? "GSSAPI";
         if (!SaslClient.Mechanisms.Contains(mechanism))
         {
-            throw new FormatException($"sasl.mechanism={mechanism} is not supported: {string.Join(", ", SaslClient.Mechanisms)} are.");
+            throw new FormatException(
+                $"sasl.mechanism={mechanism} is not supported: {string.Join(", ", SaslClient.Mechanisms)} are.");
         }
 
         var login = setting("sasl.jaas.config") is { } jaas ? OptionsOf(jaas) : [];
@@ -56,7 +62,8 @@ public sealed partial record SaslOptions
 
         if (options.User.Length <= 0)
         {
-            throw new FormatException($"{mechanism} needs a user: sasl.jaas.config=… required username=\"NAME\" password=\"PASSWORD\";");
+            throw new FormatException(
+                $"{mechanism} needs a user: sasl.jaas.config=… required username=\"NAME\" password=\"PASSWORD\";");
         }
 
         return options;
@@ -79,7 +86,8 @@ public sealed partial record SaslOptions
     /// <summary>Without secrets.</summary>
     public override string ToString() => $"{Mechanism}, user {User}";
 
-    [GeneratedRegex("""(?<name>[^\s="]+)\s*=\s*(?:"(?<quoted>(?:[^"\\]|\\.)*)"|(?<bare>[^\s;"]+))""", RegexOptions.Singleline)]
+    [GeneratedRegex(
+        """(?<name>[^\s="]+)\s*=\s*(?:"(?<quoted>(?:[^"\\]|\\.)*)"|(?<bare>[^\s;"]+))""", RegexOptions.Singleline)]
     private static partial Regex JaasOption();
 
     [GeneratedRegex(@"\\(.)", RegexOptions.Singleline)]

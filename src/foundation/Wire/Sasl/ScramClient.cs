@@ -4,19 +4,27 @@ using System.Text;
 
 namespace Milena.Wire;
 
-/// <summary>The client's messages of one SCRAM login (RFC 5802). The password is never sent, and the broker must prove that it knows it.</summary>
+/// <summary>
+/// The client's messages of one SCRAM login (RFC 5802). The password is never sent, and the broker must prove that it
+/// knows it.
+/// </summary>
 internal sealed class ScramClient(SaslOptions options)
 {
-    /// <summary>The most iterations that the client accepts: about a second of work. Brokers usually ask for 4,096.</summary>
+    /// <summary>
+    /// The most iterations that the client accepts: about a second of work. Brokers usually ask for 4,096.
+    /// </summary>
     private const int MaxIterations = 2_000_000;
 
-    private readonly HashAlgorithmName _hash = options.Mechanism == "SCRAM-SHA-256" ? HashAlgorithmName.SHA256 : HashAlgorithmName.SHA512;
+    private readonly HashAlgorithmName _hash = options.Mechanism == "SCRAM-SHA-256"
+        ? HashAlgorithmName.SHA256
+        : HashAlgorithmName.SHA512;
     private readonly string _nonce = Convert.ToBase64String(RandomNumberGenerator.GetBytes(24));
     private byte[] _serverSignature = [];
 
     private string Header => options.ActAs.Length == 0 ? "n,," : $"n,a={EscapeName(options.ActAs)},";
 
-    private string FirstBare => $"n={EscapeName(options.User)},r={_nonce}{(options.IsDelegationToken ? ",tokenauth=true" : "")}";
+    private string FirstBare =>
+        $"n={EscapeName(options.User)},r={_nonce}{(options.IsDelegationToken ? ",tokenauth=true" : "")}";
 
     public byte[] CreateFirstMessage() => Encoding.UTF8.GetBytes(Header + FirstBare);
 
@@ -36,7 +44,8 @@ internal sealed class ScramClient(SaslOptions options)
         }
 
         var length = _hash == HashAlgorithmName.SHA256 ? SHA256.HashSizeInBytes : SHA512.HashSizeInBytes;
-        var saltedPassword = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(options.Password), salt.AsSpan(0, saltLength), iterations, _hash, length);
+        var saltedPassword = Rfc2898DeriveBytes.Pbkdf2(
+            Encoding.UTF8.GetBytes(options.Password), salt.AsSpan(0, saltLength), iterations, _hash, length);
         var withoutProof = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(Header))},r={nonce}";
         var authMessage = Encoding.UTF8.GetBytes($"{FirstBare},{text},{withoutProof}");
         var clientKey = ComputeHmac(saltedPassword, "Client Key"u8);
@@ -66,7 +75,9 @@ internal sealed class ScramClient(SaslOptions options)
         }
     }
 
-    private static string EscapeName(string name) => name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal);
+    private static string EscapeName(string name) =>
+        name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal);
 
-    private byte[] ComputeHmac(byte[] key, ReadOnlySpan<byte> message) => CryptographicOperations.HmacData(_hash, key, message);
+    private byte[] ComputeHmac(byte[] key, ReadOnlySpan<byte> message) =>
+        CryptographicOperations.HmacData(_hash, key, message);
 }

@@ -6,7 +6,8 @@ using Milena.Platform;
 namespace Milena.Wire;
 
 /// <summary>
-/// Fetches tokens from an identity provider, for a client that has an id and a secret there (OAuth 2.0, client credentials; KIP-768).
+/// Fetches tokens from an identity provider, for a client that has an id and a secret there (OAuth 2.0, client
+/// credentials; KIP-768).
 /// </summary>
 internal sealed class TokenEndpoint(Uri address, string id, string secret, string? scope)
 {
@@ -14,17 +15,21 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
         HttpHandlerOptions.RuntimeDefaults,
         new HttpClientOptions { Timeout = TimeSpan.FromSeconds(30), MaxResponseBytes = 1 << 20 });
 
-    /// <param name="login">The options in <c>sasl.jaas.config</c>, where Kafka had the id and the secret before version 4.1.</param>
+    /// <param name="login">
+    /// The options in <c>sasl.jaas.config</c>, where Kafka had the id and the secret before version 4.1.
+    /// </param>
     /// <exception cref="FormatException">A setting is missing.</exception>
     public static TokenEndpoint From(Func<string, string?> setting, Dictionary<string, string> login)
     {
         string GetRequiredSetting(string name, string jaasOption) =>
-            setting(name) ?? login.GetValueOrDefault(jaasOption) ?? throw new FormatException($"OAUTHBEARER needs {name}.");
+            setting(name)
+            ?? login.GetValueOrDefault(jaasOption) ?? throw new FormatException($"OAUTHBEARER needs {name}.");
 
         var url = setting("sasl.oauthbearer.token.endpoint.url");
         if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https"))
         {
-            throw new FormatException("OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url, an address that begins with https://.");
+            throw new FormatException(
+                "OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url, an address that begins with https://.");
         }
 
         return new TokenEndpoint(
@@ -43,9 +48,14 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
             form["scope"] = scope;
         }
 
-        using var request = new HttpRequestMessage(HttpMethod.Post, address) { Content = new FormUrlEncodedContent(form) };
+        using var request = new HttpRequestMessage(HttpMethod.Post, address)
+        {
+            Content = new FormUrlEncodedContent(form),
+        };
         request.Headers.Authorization = new AuthenticationHeaderValue(
-            "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Uri.EscapeDataString(id)}:{Uri.EscapeDataString(secret)}")));
+            "Basic",
+            Convert.ToBase64String(
+                Encoding.UTF8.GetBytes($"{Uri.EscapeDataString(id)}:{Uri.EscapeDataString(secret)}")));
         try
         {
             using var response = await Http.SendAsync(request, cancellation).ConfigureAwait(false);

@@ -6,10 +6,14 @@ namespace Milena.Wire;
 
 /// <summary>The current certificates and keys of one side of a TLS connection.</summary>
 /// <param name="Identity">The certificate that this side presents; null for none.</param>
-/// <param name="Trusted">The certificates that the peer's chain must lead to; null for the system's trust store.</param>
+/// <param name="Trusted">
+/// The certificates that the peer's chain must lead to; null for the system's trust store.
+/// </param>
 public sealed record LoadedCertificates(SslStreamCertificateContext? Identity, X509Certificate2Collection? Trusted);
 
-/// <summary>Reads the stores that <see cref="TlsOptions"/> name, and reads them again when a file has changed.</summary>
+/// <summary>
+/// Reads the stores that <see cref="TlsOptions"/> name, and reads them again when a file has changed.
+/// </summary>
 /// <remarks>Checks the files when a connection begins, at most once a second. Thread-safe.</remarks>
 public sealed class CertificateStores
 {
@@ -26,7 +30,9 @@ public sealed class CertificateStores
     private LoadedCertificates _current;
 
     /// <summary>Loads the certificates that the options name.</summary>
-    /// <param name="tell">Receives a log message when files change: that they are now in use, or why they are not.</param>
+    /// <param name="tell">
+    /// Receives a log message when files change: that they are now in use, or why they are not.
+    /// </param>
     /// <exception cref="FormatException">A store cannot be read. The message names it.</exception>
     public CertificateStores(TlsOptions options, TimeProvider time, Action<string>? tell = null)
     {
@@ -42,7 +48,9 @@ public sealed class CertificateStores
     /// <summary>The settings that name the certificates.</summary>
     public TlsOptions Options => _options;
 
-    /// <summary>The certificates for a new connection. Reading this property reloads changed files from time to time.</summary>
+    /// <summary>
+    /// The certificates for a new connection. Reading this property reloads changed files from time to time.
+    /// </summary>
     public LoadedCertificates Current
     {
         get
@@ -60,7 +68,9 @@ public sealed class CertificateStores
         }
     }
 
-    /// <summary>Reloads changed files. If a file is unusable, for example half written, the previous certificates stay in use.</summary>
+    /// <summary>
+    /// Reloads changed files. If a file is unusable, for example half written, the previous certificates stay in use.
+    /// </summary>
     private void ReloadIfChanged()
     {
         try
@@ -76,7 +86,8 @@ public sealed class CertificateStores
             _trustStoreBytes = trust;
             _current = LoadCertificates();
             _reportedFailure = null;
-            _log?.Invoke($"{_options.KeyStoreFile ?? _options.TrustStoreFile} has changed: new connections use {DescribeIdentity(_current)}");
+            _log?.Invoke(
+                $"{_options.KeyStoreFile ?? _options.TrustStoreFile} has changed: new connections use {DescribeIdentity(_current)}");
         }
         catch (FormatException e)
         {
@@ -108,7 +119,8 @@ public sealed class CertificateStores
             return null;
         }
 
-        var identity = contents.Identity ?? throw new FormatException($"The key store {_options.KeyStoreFile} has no private key.");
+        var identity = contents.Identity
+            ?? throw new FormatException($"The key store {_options.KeyStoreFile} has no private key.");
         if (OperatingSystem.IsWindows())
         {
             // Windows cannot use a key for TLS that exists only in memory.

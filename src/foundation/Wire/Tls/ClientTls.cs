@@ -11,7 +11,8 @@ public static class ClientTls
     /// <param name="plain">Disposed with the returned stream, or when this fails.</param>
     /// <param name="host">The host name that the server's certificate must match.</param>
     /// <exception cref="IOException">The two sides cannot agree. The message says why.</exception>
-    public static async Task<Stream> OpenAsync(Stream plain, string host, CertificateStores stores, CancellationToken cancellation)
+    public static async Task<Stream> OpenAsync(
+        Stream plain, string host, CertificateStores stores, CancellationToken cancellation)
     {
         string? certificateProblem = null;
         var options = stores.Options;
@@ -62,7 +63,8 @@ public static class ClientTls
 
         if (!OperatingSystem.IsLinux())
         {
-            throw new PlatformNotSupportedException("ssl.cipher.suites works only on Linux: elsewhere the system decides.");
+            throw new PlatformNotSupportedException(
+                "ssl.cipher.suites works only on Linux: elsewhere the system decides.");
         }
 
         return new CipherSuitesPolicy(options.CipherSuites);

@@ -7,7 +7,9 @@ using System.Text;
 
 namespace Milena.Wire;
 
-/// <summary>Reads JKS, the key store format of older Java versions, which Kafka's settings still have as their default.</summary>
+/// <summary>
+/// Reads JKS, the key store format of older Java versions, which Kafka's settings still have as their default.
+/// </summary>
 /// <remarks>
 /// Numbers are big-endian. Strings have a u16 length, byte arrays a u32 length.
 /// <code>
@@ -99,7 +101,8 @@ internal ref struct JavaKeyStore
     }
 
     /// <summary>
-    /// The key is XORed with a chain of hashes, each over the password and the previous hash, starting from a salt. A checksum of the key follows it.
+    /// The key is XORed with a chain of hashes, each over the password and the previous hash, starting from a salt. A
+    /// checksum of the key follows it.
     /// </summary>
     private static byte[] DecryptKey(ReadOnlySpan<byte> key, byte[] password)
     {

@@ -7,14 +7,21 @@ namespace Milena.Wire;
 public static class PeerCertificate
 {
     /// <summary>Tolerated as in Java: a chain may end at any trusted certificate, even an intermediate one.</summary>
-    private const X509ChainStatusFlags IncompleteChainFlags = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+    private const X509ChainStatusFlags IncompleteChainFlags = X509ChainStatusFlags.PartialChain
+        | X509ChainStatusFlags.UntrustedRoot;
 
-    /// <summary>The policy for building a certificate chain. Create one for each connection, because a connection modifies it.</summary>
+    /// <summary>
+    /// The policy for building a certificate chain. Create one for each connection, because a connection modifies it.
+    /// </summary>
     /// <param name="trusted">Null for what the system trusts.</param>
     public static X509ChainPolicy PolicyFor(X509Certificate2Collection? trusted)
     {
         // Certificates name URLs of intermediates and revocation lists. Never contact a URL that the peer supplies.
-        var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+        var policy = new X509ChainPolicy
+        {
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
         if (trusted is not null)
         {
             policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
@@ -27,16 +34,23 @@ public static class PeerCertificate
     /// <summary>Decides whether the certificate of the other side is trusted.</summary>
     /// <param name="errors">What the system found.</param>
     /// <param name="host">The host name that a server's certificate must match; null for no check.</param>
-    /// <returns>Null for a certificate that is accepted, else why it is not, as the end of a sentence about the other side.</returns>
+    /// <returns>
+    /// Null for a certificate that is accepted, else why it is not, as the end of a sentence about the other side.
+    /// </returns>
     public static string? WhyRefused(
-        X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection? trusted, string? host)
+        X509Certificate2? certificate,
+        X509Chain? chain,
+        SslPolicyErrors errors,
+        X509Certificate2Collection? trusted,
+        string? host)
     {
         if (certificate is null || chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
         {
             return "it shows no certificate";
         }
 
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && FindChainProblem(certificate, chain, trusted) is { } reason)
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
+            && FindChainProblem(certificate, chain, trusted) is { } reason)
         {
             return reason;
         }
@@ -49,7 +63,8 @@ public static class PeerCertificate
         return null;
     }
 
-    private static string? FindChainProblem(X509Certificate2 certificate, X509Chain chain, X509Certificate2Collection? trusted)
+    private static string? FindChainProblem(
+        X509Certificate2 certificate, X509Chain chain, X509Certificate2Collection? trusted)
     {
         var problems = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
         if (problems.HasFlag(X509ChainStatusFlags.NotTimeValid))

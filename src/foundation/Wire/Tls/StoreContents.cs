@@ -84,7 +84,8 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
     private static StoreContents ReadPkcs12(byte[] content, string? password)
     {
         // On Windows, CertificateStores exports the key, which the system refuses by default.
-        var certificates = X509CertificateLoader.LoadPkcs12Collection(content, password, X509KeyStorageFlags.Exportable);
+        var certificates = X509CertificateLoader.LoadPkcs12Collection(
+            content, password, X509KeyStorageFlags.Exportable);
         return new StoreContents(certificates.FirstOrDefault(certificate => certificate.HasPrivateKey), certificates);
     }
 }

@@ -3,11 +3,18 @@ using System.Security.Authentication;
 
 namespace Milena.Wire;
 
-/// <summary>Certificates, keys and rules of one side of connections with TLS. Names in parentheses are those of Kafka's settings.</summary>
-/// <remarks>A store is a file in PEM, PKCS12 or JKS format; its content tells which. Files that change are read again.</remarks>
+/// <summary>
+/// Certificates, keys and rules of one side of connections with TLS. Names in parentheses are those of Kafka's
+/// settings.
+/// </summary>
+/// <remarks>
+/// A store is a file in PEM, PKCS12 or JKS format; its content tells which. Files that change are read again.
+/// </remarks>
 public sealed record TlsOptions
 {
-    /// <summary>The file with this side's private key and certificates, its own one first (<c>ssl.keystore.location</c>).</summary>
+    /// <summary>
+    /// The file with this side's private key and certificates, its own one first (<c>ssl.keystore.location</c>).
+    /// </summary>
     public string? KeyStoreFile { get; init; }
 
     /// <summary>The password of a PKCS12 or JKS key store (<c>ssl.keystore.password</c>).</summary>
@@ -20,32 +27,37 @@ public sealed record TlsOptions
     public string? KeyPem { get; init; }
 
     /// <summary>
-    /// The certificates that belong to <see cref="KeyPem"/>, in PEM, this side's own one first (<c>ssl.keystore.certificate.chain</c>).
+    /// The certificates that belong to <see cref="KeyPem"/>, in PEM, this side's own one first
+    /// (<c>ssl.keystore.certificate.chain</c>).
     /// </summary>
     public string? CertificatePem { get; init; }
 
     /// <summary>
-    /// The file with the certificates that are trusted (<c>ssl.truststore.location</c>). Without it and <see cref="TrustedPem"/>,
-    /// those that the system trusts.
+    /// The file with the certificates that are trusted (<c>ssl.truststore.location</c>). Without it and
+    /// <see cref="TrustedPem"/>, those that the system trusts.
     /// </summary>
     public string? TrustStoreFile { get; init; }
 
     /// <summary>The password of a PKCS12 or JKS trust store (<c>ssl.truststore.password</c>).</summary>
     public string? TrustStorePassword { get; init; }
 
-    /// <summary>The certificates that are trusted, in PEM, in place of a file (<c>ssl.truststore.certificates</c>).</summary>
+    /// <summary>
+    /// The certificates that are trusted, in PEM, in place of a file (<c>ssl.truststore.certificates</c>).
+    /// </summary>
     public string? TrustedPem { get; init; }
 
     /// <summary>TLS 1.2, 1.3 or both (<c>ssl.enabled.protocols</c>).</summary>
     public SslProtocols Protocols { get; init; } = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>
-    /// The cipher suites that are permitted; empty for those of the system (<c>ssl.cipher.suites</c>). Only Linux can restrict them.
+    /// The cipher suites that are permitted; empty for those of the system (<c>ssl.cipher.suites</c>). Only Linux can
+    /// restrict them.
     /// </summary>
     public IReadOnlyList<TlsCipherSuite> CipherSuites { get; init; } = [];
 
     /// <summary>
-    /// Whether a server's certificate must be for the host that the client connects to (<c>ssl.endpoint.identification.algorithm</c> is not empty).
+    /// Whether a server's certificate must be for the host that the client connects to
+    /// (<c>ssl.endpoint.identification.algorithm</c> is not empty).
     /// </summary>
     public bool CheckHostName { get; init; } = true;
 
@@ -75,12 +87,14 @@ public sealed record TlsOptions
     }
 
     /// <summary>Without secrets.</summary>
-    public override string ToString() => $"TLS, key store {KeyStoreFile ?? "none"}, trust store {TrustStoreFile ?? "none"}";
+    public override string ToString() =>
+        $"TLS, key store {KeyStoreFile ?? "none"}, trust store {TrustStoreFile ?? "none"}";
 
     /// <summary>Only validates the setting: the actual type is detected from the store's content.</summary>
     private static void ValidateStoreType(string name, string? type)
     {
-        if (type is not null && !Array.Exists(["PEM", "PKCS12", "JKS"], known => known.Equals(type, StringComparison.OrdinalIgnoreCase)))
+        if (type is not null
+            && !Array.Exists(["PEM", "PKCS12", "JKS"], known => known.Equals(type, StringComparison.OrdinalIgnoreCase)))
         {
             throw new FormatException($"{name}={type} is not supported: PEM, PKCS12 and JKS are.");
         }
@@ -90,7 +104,8 @@ public sealed record TlsOptions
     {
         if (!Enum.TryParse<TlsCipherSuite>(name, out var suite))
         {
-            throw new FormatException($"'{name}' in ssl.cipher.suites is no cipher suite, such as TLS_AES_256_GCM_SHA384.");
+            throw new FormatException(
+                $"'{name}' in ssl.cipher.suites is no cipher suite, such as TLS_AES_256_GCM_SHA384.");
         }
 
         return suite;
@@ -105,12 +120,14 @@ public sealed record TlsOptions
             {
                 "TLSv1.2" => SslProtocols.Tls12,
                 "TLSv1.3" => SslProtocols.Tls13,
-                _ => throw new FormatException($"'{name}' in ssl.enabled.protocols is not supported: TLSv1.2 and TLSv1.3 are."),
+                _ => throw new FormatException(
+                    $"'{name}' in ssl.enabled.protocols is not supported: TLSv1.2 and TLSv1.3 are."),
             };
         }
 
         return protocols;
     }
 
-    private static string[] SplitList(string? text) => (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitList(string? text) =>
+        (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }
