@@ -5,17 +5,22 @@ using RocksDbSharp;
 
 namespace Milena.Streams.Disk;
 
-/// <summary>Keeps state that does not fit into memory in RocksDB. If a folder is given, the state also survives restarts.</summary>
+/// <summary>
+/// Keeps state that does not fit into memory in RocksDB. If a folder is given, the state also survives restarts.
+/// </summary>
 public sealed partial class RocksDisk : IStateDisk
 {
-    /// <summary>How much of a store's name its folder shows. On Windows, native code may be limited to paths of 260 characters.</summary>
+    /// <summary>
+    /// How much of a store's name its folder shows. On Windows, native code may be limited to paths of 260 characters.
+    /// </summary>
     private const int MaxNameLength = 32;
 
     private readonly string _folder;
 
     /// <summary>Deletes the databases that killed processes have left in the folder.</summary>
     /// <param name="folder">
-    /// Gets a folder for each store that needs one. Several processes may share it. Null for one in the system's temporary folder.
+    /// Gets a folder for each store that needs one. Several processes may share it. Null for one in the system's
+    /// temporary folder.
     /// </param>
     public RocksDisk(string? folder = null)
     {
@@ -23,7 +28,8 @@ public sealed partial class RocksDisk : IStateDisk
         _folder = folder ?? Path.Combine(Path.GetTempPath(), "milena-streams");
         if (Directory.Exists(_folder))
         {
-            foreach (var path in Directory.EnumerateDirectories(_folder).Where(path => DatabaseFolderPattern.IsMatch(path)))
+            foreach (var path in Directory.EnumerateDirectories(_folder)
+                .Where(path => DatabaseFolderPattern.IsMatch(path)))
             {
                 DeleteIfAbandoned(path);
             }
@@ -49,11 +55,13 @@ public sealed partial class RocksDisk : IStateDisk
     }
 
     /// <summary>
-    /// Deletes a database unless a process has it open. An open database is locked, and the operating system releases the lock when the process ends.
+    /// Deletes a database unless a process has it open. An open database is locked, and the operating system releases
+    /// the lock when the process ends.
     /// </summary>
     private static void DeleteIfAbandoned(string path)
     {
-        // RocksDB writes CURRENT after it has taken the lock. If the file is missing, a process may be about to open this database.
+        // RocksDB writes CURRENT after it has taken the lock. If the file is missing, a process may be about to open
+        // this database.
         if (!File.Exists(Path.Combine(path, "CURRENT")))
         {
             return;
@@ -86,25 +94,36 @@ public sealed partial class RocksDisk : IStateDisk
 
     private sealed class Map : IDiskMap
     {
-        /// <summary>A small write buffer, because stores use the disk only when memory is full. RocksDB's default is 64 MB per store.</summary>
+        /// <summary>
+        /// A small write buffer, because stores use the disk only when memory is full. RocksDB's default is 64 MB per
+        /// store.
+        /// </summary>
         private const ulong WriteBufferBytes = 8 << 20;
 
-        /// <summary>The fewest sorted changes that get a table file of their own, which is synced to the disk.</summary>
+        /// <summary>
+        /// The fewest sorted changes that get a table file of their own, which is synced to the disk.
+        /// </summary>
         private const int MinChangesPerFile = 10_000;
 
-        /// <summary>The share of a write buffer for its Bloom filter, which saves the search for a key that is not in it.</summary>
+        /// <summary>
+        /// The share of a write buffer for its Bloom filter, which saves the search for a key that is not in it.
+        /// </summary>
         private const double WriteBufferFilterRatio = 0.02;
 
         private const int BloomFilterBitsPerKey = 10;
 
-        /// <summary>One cache for the process, since stores keep their recent entries themselves. RocksDB's default is 32 MB per store.</summary>
+        /// <summary>
+        /// One cache for the process, since stores keep their recent entries themselves. RocksDB's default is 32 MB per
+        /// store.
+        /// </summary>
         private static readonly Cache BlockCache = Cache.CreateLru(32 << 20);
 
         private readonly string _path;
         private readonly RocksDb _database;
 
         /// <summary>
-        /// The open iterators. They must be disposed before the database, or the process crashes. Also the lock for the iterators and the database.
+        /// The open iterators. They must be disposed before the database, or the process crashes. Also the lock for the
+        /// iterators and the database.
         /// </summary>
         private readonly HashSet<Iterator> _iterators = [];
         private readonly WriteOptions _writeWithoutWal = new WriteOptions().DisableWal(1);
@@ -124,15 +143,20 @@ public sealed partial class RocksDisk : IStateDisk
                 Directory.Move(savedPath, path);
             }
 
-            var options = new DbOptions().SetCreateIfMissing(savedPath is null).SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(CreateTableOptions());
+            var options = new DbOptions()
+                .SetCreateIfMissing(savedPath is null)
+                .SetWriteBufferSize(WriteBufferBytes)
+                .SetBlockBasedTableFactory(CreateTableOptions());
             // Do not flush on close: the files are deleted anyway, unless Keep has already flushed them.
             Native.Instance.rocksdb_options_set_avoid_flush_during_shutdown(options.Handle, 1);
-            Native.Instance.rocksdb_options_set_memtable_prefix_bloom_size_ratio(options.Handle, WriteBufferFilterRatio);
+            Native.Instance.rocksdb_options_set_memtable_prefix_bloom_size_ratio(
+                options.Handle, WriteBufferFilterRatio);
             Native.Instance.rocksdb_options_set_memtable_whole_key_filtering(options.Handle, 1);
             _database = RocksDb.Open(options, path);
         }
 
-        public long Count => long.Parse(_database.GetProperty("rocksdb.estimate-num-keys"), CultureInfo.InvariantCulture);
+        public long Count =>
+            long.Parse(_database.GetProperty("rocksdb.estimate-num-keys"), CultureInfo.InvariantCulture);
 
         public byte[]? Get(ReadOnlySpan<byte> key) => _database.Get(key);
 
@@ -154,7 +178,9 @@ public sealed partial class RocksDisk : IStateDisk
             _database.Write(batch, _writeWithoutWal);
         }
 
-        /// <summary>Writes a table file for RocksDB to ingest, which saves the work of the write buffer and most compactions.</summary>
+        /// <summary>
+        /// Writes a table file for RocksDB to ingest, which saves the work of the write buffer and most compactions.
+        /// </summary>
         public void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes)
         {
             if (changes.Count < MinChangesPerFile)
@@ -165,7 +191,8 @@ public sealed partial class RocksDisk : IStateDisk
 
             // A new name each time: the database may keep the file by a hard link, so it must never be written again.
             var path = Path.Combine(_path, $"sorted-{Guid.NewGuid():N}");
-            using (var file = new SstFileWriter(new EnvOptions(), new ColumnFamilyOptions().SetBlockBasedTableFactory(CreateTableOptions())))
+            using (var file = new SstFileWriter(
+                new EnvOptions(), new ColumnFamilyOptions().SetBlockBasedTableFactory(CreateTableOptions())))
             {
                 file.Open(path);
                 ForEachChange(changes, (key, value) =>
@@ -188,9 +215,11 @@ public sealed partial class RocksDisk : IStateDisk
             GC.KeepAlive(ingestOptions);
         }
 
-        public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => ScanRange(from, to, isReverse: false);
+        public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) =>
+            ScanRange(from, to, isReverse: false);
 
-        public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => ScanRange(to, from, isReverse: true);
+        public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) =>
+            ScanRange(to, from, isReverse: true);
 
         public void Keep(string path)
         {
@@ -206,7 +235,8 @@ public sealed partial class RocksDisk : IStateDisk
         }
 
         /// <param name="write">Must not keep the arrays.</param>
-        private static void ForEachChange(IEnumerable<KeyValuePair<byte[], byte[]?>> changes, Action<byte[], byte[]?> write)
+        private static void ForEachChange(
+            IEnumerable<KeyValuePair<byte[], byte[]?>> changes, Action<byte[], byte[]?> write)
         {
             if (changes is SortedEntries packed)
             {
@@ -284,7 +314,8 @@ public sealed partial class RocksDisk : IStateDisk
                 ThrowIfClosed();
                 if (!iterator.Valid())
                 {
-                    // An iterator that cannot read a block looks like one at its end. This call throws the error, if there is one.
+                    // An iterator that cannot read a block looks like one at its end. This call throws the error, if
+                    // there is one.
                     Native.Instance.rocksdb_iter_get_error(iterator.Handle);
                     return null;
                 }

@@ -5,17 +5,25 @@ using Milena.Client;
 
 namespace Milena.Streams.Hosting;
 
-/// <summary>Ties one application to the host: it begins with the host, ends with it, and fails as a background service does.</summary>
-/// <remarks>Other services may get the application before the host starts. It does nothing until then, so earlier services can prepare it.</remarks>
+/// <summary>
+/// Ties one application to the host: it begins with the host, ends with it, and fails as a background service does.
+/// </summary>
+/// <remarks>
+/// Other services may get the application before the host starts. It does nothing until then, so earlier services can
+/// prepare it.
+/// </remarks>
 internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
 {
-    /// <summary>Time for the last commit after the host's shutdown timeout, which services that stop earlier may have used up.</summary>
+    /// <summary>
+    /// Time for the last commit after the host's shutdown timeout, which services that stop earlier may have used up.
+    /// </summary>
     private static readonly TimeSpan FinalCommitGrace = TimeSpan.FromSeconds(3);
 
     private readonly TaskCompletionSource _hostStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _shutdownDeadline = new();
 
-    public HostedStreams(string applicationId, Action<StreamsBuilder, IServiceProvider> build, IServiceProvider services)
+    public HostedStreams(
+        string applicationId, Action<StreamsBuilder, IServiceProvider> build, IServiceProvider services)
     {
         var options = services.GetRequiredService<IOptionsMonitor<MilenaStreamsOptions>>().Get(applicationId);
         var client = services.GetKeyedService<MilenaClient>(options.ClientKey);
@@ -35,7 +43,11 @@ internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
 
         var builder = new StreamsBuilder(serdes);
         build(builder, services);
-        Application = new StreamsApplication(builder.Build(), client, applicationId, options.Streams, _hostStarted.Task) { GivenUp = _shutdownDeadline.Token };
+        Application = new StreamsApplication(
+            builder.Build(), client, applicationId, options.Streams, _hostStarted.Task)
+        {
+            GivenUp = _shutdownDeadline.Token,
+        };
     }
 
     public StreamsApplication Application { get; }
@@ -54,7 +66,9 @@ internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>If the host is disposed without being stopped, stops the application before its client is disposed.</summary>
+    /// <summary>
+    /// If the host is disposed without being stopped, stops the application before its client is disposed.
+    /// </summary>
     public ValueTask DisposeAsync()
     {
         Dispose();

@@ -7,29 +7,41 @@ namespace Milena.Streams.Hosting;
 public static class StreamsHealth
 {
     /// <summary>
-    /// Healthy while the application processes records. Degraded while it starts, restores state, restarts a thread or is paused, and unhealthy
-    /// after its end; each with the reason. The check sends no request.
+    /// Healthy while the application processes records. Degraded while it starts, restores state, restarts a thread or
+    /// is paused, and unhealthy after its end; each with the reason. The check sends no request.
     /// </summary>
     /// <param name="builder">The result of <c>AddHealthChecks</c>.</param>
-    /// <param name="applicationId">As passed to <c>services.AddMilenaStreams</c>; null for the worst state of all applications.</param>
+    /// <param name="applicationId">
+    /// As passed to <c>services.AddMilenaStreams</c>; null for the worst state of all applications.
+    /// </param>
     /// <param name="name">The name of the check.</param>
     /// <param name="tags">Tags by which an endpoint selects the check.</param>
     public static IHealthChecksBuilder AddMilenaStreams(
-        this IHealthChecksBuilder builder, string? applicationId = null, string name = "milena-streams", IEnumerable<string>? tags = null) =>
-        builder.Add(new HealthCheckRegistration(name, services => new Check(services, applicationId), failureStatus: null, tags));
+        this IHealthChecksBuilder builder,
+        string? applicationId = null,
+        string name = "milena-streams",
+        IEnumerable<string>? tags = null) =>
+        builder.Add(
+            new HealthCheckRegistration(
+                name, services => new Check(services, applicationId), failureStatus: null, tags));
 
     private sealed class Check(IServiceProvider services, string? applicationId) : IHealthCheck
     {
-        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+        public Task<HealthCheckResult> CheckHealthAsync(
+            HealthCheckContext context, CancellationToken cancellationToken = default)
         {
             var results = services.GetServices<AddedStreams>()
                 .Where(added => applicationId is null || added.ApplicationId == applicationId)
-                .Select(added => CheckApplication(services.GetRequiredKeyedService<StreamsApplication>(added.ApplicationId)))
+                .Select(
+                    added =>
+                        CheckApplication(services.GetRequiredKeyedService<StreamsApplication>(added.ApplicationId)))
                 .OrderBy(result => result.Status)
                 .ToList();
             if (results.Count == 0)
             {
-                results.Add(HealthCheckResult.Unhealthy($"AddMilenaStreams has not added {applicationId ?? "any application"}."));
+                results.Add(
+                    HealthCheckResult.Unhealthy(
+                        $"AddMilenaStreams has not added {applicationId ?? "any application"}."));
             }
 
             var worst = results[0];
@@ -48,7 +60,8 @@ public static class StreamsHealth
                 StreamsState.Starting when application.LastRetriedError is { } error =>
                     HealthCheckResult.Degraded($"{subject} tries again after an error: {error.Message}", error),
                 StreamsState.Starting => HealthCheckResult.Degraded($"{subject} waits for its topics or its group."),
-                StreamsState.Failed => HealthCheckResult.Unhealthy($"{subject} has failed: {application.Failure!.Message}", application.Failure),
+                StreamsState.Failed => HealthCheckResult.Unhealthy(
+                    $"{subject} has failed: {application.Failure!.Message}", application.Failure),
                 _ => HealthCheckResult.Unhealthy($"{subject} has stopped."),
             };
         }

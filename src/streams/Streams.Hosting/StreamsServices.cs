@@ -12,26 +12,35 @@ namespace Milena.Streams.Hosting;
 /// <summary>Adds topologies that run with the host.</summary>
 public static class StreamsServices
 {
-    /// <summary>Runs a topology while the host runs, and commits when the host stops. A client has to be among the services.</summary>
+    /// <summary>
+    /// Runs a topology while the host runs, and commits when the host stops. A client has to be among the services.
+    /// </summary>
     /// <remarks>
-    /// Services and controllers ask for the <see cref="StreamsApplication"/> in their constructor. If there are several, they name one by
-    /// <see cref="FromKeyedServicesAttribute"/> with its id. The host starts without waiting for the cluster, and stops if the application fails.
-    /// Wrong options are an <see cref="OptionsValidationException"/> when the host starts.
+    /// Services and controllers ask for the <see cref="StreamsApplication"/> in their constructor. If there are
+    /// several, they name one by <see cref="FromKeyedServicesAttribute"/> with its id. The host starts without waiting
+    /// for the cluster, and stops if the application fails. Wrong options are an
+    /// <see cref="OptionsValidationException"/> when the host starts.
     /// </remarks>
     /// <param name="services">The services of the host.</param>
     /// <param name="applicationId">The name of the consumer group, and the prefix of the internal topics.</param>
-    /// <param name="build">Describes the topology, once. It gets the root provider, so a step that needs a scoped service creates a scope.</param>
-    /// <param name="configure">Gets the default options, with the host's logging and clock, and returns the options to use.</param>
+    /// <param name="build">
+    /// Describes the topology, once. It gets the root provider, so a step that needs a scoped service creates a scope.
+    /// </param>
+    /// <param name="configure">
+    /// Gets the default options, with the host's logging and clock, and returns the options to use.
+    /// </param>
     /// <exception cref="ArgumentException">The id is empty, or was added before.</exception>
     public static IServiceCollection AddMilenaStreams(
         this IServiceCollection services, string applicationId, Action<StreamsBuilder, IServiceProvider> build,
         Func<StreamsOptions, StreamsOptions>? configure = null)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(applicationId);
-        if (services.Any(service => service.ServiceType == typeof(HostedStreams) && applicationId.Equals(service.ServiceKey)))
+        if (services.Any(
+            service => service.ServiceType == typeof(HostedStreams) && applicationId.Equals(service.ServiceKey)))
         {
             throw new ArgumentException(
-                $"The application {applicationId} was added before. Describe its whole topology in one call.", nameof(applicationId));
+                $"The application {applicationId} was added before. Describe its whole topology in one call.",
+                nameof(applicationId));
         }
 
         // Insert it first, so that the application's own Configure calls come on top.
@@ -45,11 +54,15 @@ public static class StreamsServices
                 };
                 options.Streams = configure is null ? defaults : configure(defaults);
             })));
-        services.AddOptions<MilenaStreamsOptions>(applicationId).Validate(options => Check(applicationId, options.Streams)).ValidateOnStart();
+        services.AddOptions<MilenaStreamsOptions>(applicationId)
+            .Validate(options => Check(applicationId, options.Streams))
+            .ValidateOnStart();
         services.AddKeyedSingleton(applicationId, (provider, _) => new HostedStreams(applicationId, build, provider));
-        services.AddKeyedSingleton(applicationId, static (provider, id) => provider.GetRequiredKeyedService<HostedStreams>(id).Application);
+        services.AddKeyedSingleton(
+            applicationId, static (provider, id) => provider.GetRequiredKeyedService<HostedStreams>(id).Application);
         // AddHostedService would skip a second application as a duplicate.
-        services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HostedStreams>(applicationId));
+        services.AddSingleton<IHostedService>(
+            provider => provider.GetRequiredKeyedService<HostedStreams>(applicationId));
         services.AddSingleton(new AddedStreams(applicationId));
         services.TryAddSingleton(GetSingleApplication);
         return services;
@@ -60,13 +73,18 @@ public static class StreamsServices
     /// <exception cref="ArgumentException">The id is empty, or was added before.</exception>
     /// <param name="services">The services of the host.</param>
     /// <param name="applicationId">The name of the consumer group, and the prefix of the internal topics.</param>
-    /// <param name="section">The properties of <see cref="StreamsOptions"/> by name. Read when the host starts; an unknown name is an error.</param>
+    /// <param name="section">
+    /// The properties of <see cref="StreamsOptions"/> by name. Read when the host starts; an unknown name is an error.
+    /// </param>
     /// <param name="build">Describes the topology, once.</param>
     /// <param name="configure">Sets options that a configuration cannot express.</param>
     [RequiresUnreferencedCode("Properties are found by their names.")]
     [RequiresDynamicCode("Properties are found by their names.")]
     public static IServiceCollection AddMilenaStreams(
-        this IServiceCollection services, string applicationId, IConfiguration section, Action<StreamsBuilder, IServiceProvider> build,
+        this IServiceCollection services,
+        string applicationId,
+        IConfiguration section,
+        Action<StreamsBuilder, IServiceProvider> build,
         Func<StreamsOptions, StreamsOptions>? configure = null)
     {
         return services.AddMilenaStreams(applicationId, build, defaults =>
@@ -89,7 +107,9 @@ public static class StreamsServices
                     e = inner;
                 }
 
-                throw CreateValidationError(applicationId, $"The configuration section '{(section as IConfigurationSection)?.Path}' is wrong. {e.Message}");
+                throw CreateValidationError(
+                    applicationId,
+                    $"The configuration section '{(section as IConfigurationSection)?.Path}' is wrong. {e.Message}");
             }
 
             // The binder writes back the default that it has read, which would then no longer follow ExactlyOnce.
@@ -123,11 +143,13 @@ public static class StreamsServices
         }
         catch (ArgumentException e)
         {
-            throw CreateValidationError(applicationId, $"The options of the application {applicationId} are wrong. {e.Message}");
+            throw CreateValidationError(
+                applicationId, $"The options of the application {applicationId} are wrong. {e.Message}");
         }
     }
 
-    private static OptionsValidationException CreateValidationError(string applicationId, string message) => new(applicationId, typeof(MilenaStreamsOptions), [message]);
+    private static OptionsValidationException CreateValidationError(string applicationId, string message) =>
+        new(applicationId, typeof(MilenaStreamsOptions), [message]);
 }
 
 /// <summary>Lists an application among the services without creating it.</summary>

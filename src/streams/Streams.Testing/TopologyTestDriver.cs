@@ -5,7 +5,8 @@ using Milena.Model;
 namespace Milena.Streams.Testing;
 
 /// <summary>
-/// Runs a topology in a test, without a cluster. A record is fully processed when the call that sends it returns. Each topic has one partition.
+/// Runs a topology in a test, without a cluster. A record is fully processed when the call that sends it returns. Each
+/// topic has one partition.
 /// </summary>
 public sealed class TopologyTestDriver : IDisposable
 {
@@ -23,14 +24,16 @@ public sealed class TopologyTestDriver : IDisposable
     /// <summary>Opens the steps and stores of a topology. All state is in memory, and starts empty.</summary>
     /// <param name="start">The clock's time at first; null for now.</param>
     /// <param name="serdes">Formats for calls that name none; null for <see cref="SerdeSource.Default"/>.</param>
-    public TopologyTestDriver(Topology topology, DateTimeOffset? start = null, string applicationId = "test", SerdeSource? serdes = null)
+    public TopologyTestDriver(
+        Topology topology, DateTimeOffset? start = null, string applicationId = "test", SerdeSource? serdes = null)
     {
         _clock = new TestClock(start ?? DateTimeOffset.UtcNow);
         _serdes = serdes ?? SerdeSource.Default;
         var subtopologies = Subtopology.SplitTopology(topology);
         var errors = new ErrorHandling(failed => OnUnreadable(failed), _ => ErrorResponse.Fail, _ => { });
         var dropped = new DroppedRecords(NullLogger.Instance);
-        var globalContext = new TaskContext(applicationId, new TaskId(-1, 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
+        var globalContext = new TaskContext(
+            applicationId, new TaskId(-1, 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
         var globalNodes = subtopologies.Where(part => part.IsGlobal).SelectMany(part => part.Nodes);
         _globalTask = new StreamTask(topology, globalNodes, globalContext, errors);
 
@@ -67,8 +70,13 @@ public sealed class TopologyTestDriver : IDisposable
     /// <exception cref="ArgumentException">No source reads the topic.</exception>
     /// <exception cref="StreamsException">The record cannot be processed.</exception>
     public void Send<TKey, TValue>(
-        string topic, TKey? key, TValue? value, DateTimeOffset? timestamp = null, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
-        ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
+        string topic,
+        TKey? key,
+        TValue? value,
+        DateTimeOffset? timestamp = null,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
+        ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null)
     {
         if (!_task.Reads(topic) && !_globalTask.Reads(topic))
         {
@@ -82,7 +90,8 @@ public sealed class TopologyTestDriver : IDisposable
     }
 
     /// <summary>The next record that the topology has written to a topic; null if there is none.</summary>
-    public Record<TKey, TValue>? Read<TKey, TValue>(string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
+    public Record<TKey, TValue>? Read<TKey, TValue>(
+        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
     {
         if (!_outputByTopic.TryGetValue(topic, out var written) || !written.TryDequeue(out var record))
         {
@@ -106,7 +115,8 @@ public sealed class TopologyTestDriver : IDisposable
     }
 
     /// <summary>All records that the topology has written to a topic since the last call.</summary>
-    public IReadOnlyList<Record<TKey, TValue>> ReadAll<TKey, TValue>(string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
+    public IReadOnlyList<Record<TKey, TValue>> ReadAll<TKey, TValue>(
+        string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
     {
         var records = new List<Record<TKey, TValue>>();
         while (Read(topic, keys, values) is { } record)
@@ -128,15 +138,18 @@ public sealed class TopologyTestDriver : IDisposable
 
     /// <summary>A table's store, by the name that it was given.</summary>
     /// <exception cref="StreamsException">There is none, or it has other types.</exception>
-    public IKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(string name) => _task.Context.Store<KeyValueStore<TKey, TValue>>(name);
+    public IKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(string name) =>
+        _task.Context.Store<KeyValueStore<TKey, TValue>>(name);
 
     /// <summary>The store of a table with windows, by the name that it was given.</summary>
     /// <exception cref="StreamsException">There is none, or it has other types.</exception>
-    public IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(string name) => _task.Context.Store<WindowStore<TKey, TValue>>(name);
+    public IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(string name) =>
+        _task.Context.Store<WindowStore<TKey, TValue>>(name);
 
     /// <summary>The store of a table with sessions, by the name that it was given.</summary>
     /// <exception cref="StreamsException">There is none, or it has other types.</exception>
-    public IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(string name) => _task.Context.Store<SessionStore<TKey, TValue>>(name);
+    public IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(string name) =>
+        _task.Context.Store<SessionStore<TKey, TValue>>(name);
 
     /// <summary>Closes the topology's processors and stores.</summary>
     public void Dispose()
@@ -188,7 +201,8 @@ public sealed class TopologyTestDriver : IDisposable
         var partition = new TopicPartition(record.Topic, 0);
         _offsets[record.Topic] = _offsets.GetValueOrDefault(record.Topic, -1) + 1;
         var consumed = new ConsumedRecord<byte[], byte[]>(
-            record.Topic, 0, _offsets[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key,
+            record.Topic, 0, _offsets[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs),
+            record.Key,
             record.Value, record.Headers);
         foreach (var task in new[] { _globalTask, _task }.Where(task => task.Reads(record.Topic)))
         {

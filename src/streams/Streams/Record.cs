@@ -6,13 +6,20 @@ public readonly struct Record<TKey, TValue>
     internal readonly Maybe<TKey> MaybeKey;
     internal readonly Maybe<TValue> MaybeValue;
 
-    /// <summary>Creates a record. A null key or value means that it has none. The timestamp is cut to whole milliseconds.</summary>
-    public Record(TKey? key, TValue? value, DateTimeOffset timestamp, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null)
+    /// <summary>
+    /// Creates a record. A null key or value means that it has none. The timestamp is cut to whole milliseconds.
+    /// </summary>
+    public Record(
+        TKey? key,
+        TValue? value,
+        DateTimeOffset timestamp,
+        IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null)
         : this(Maybe.Of(key), Maybe.Of(value), timestamp.ToUnixTimeMilliseconds(), headers ?? [])
     {
     }
 
-    internal Record(Maybe<TKey> key, Maybe<TValue> value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    internal Record(
+        Maybe<TKey> key, Maybe<TValue> value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         MaybeKey = key;
         MaybeValue = value;
@@ -41,20 +48,26 @@ public readonly struct Record<TKey, TValue>
     internal long TimestampMs { get; }
 
     /// <summary>A copy with another key; null for none.</summary>
-    public Record<TNewKey, TValue> WithKey<TNewKey>(TNewKey? key) => new(Maybe.Of(key), MaybeValue, TimestampMs, Headers);
+    public Record<TNewKey, TValue> WithKey<TNewKey>(TNewKey? key) =>
+        new(Maybe.Of(key), MaybeValue, TimestampMs, Headers);
 
     /// <summary>A copy with another value; null for a tombstone.</summary>
-    public Record<TKey, TNewValue> WithValue<TNewValue>(TNewValue? value) => new(MaybeKey, Maybe.Of(value), TimestampMs, Headers);
+    public Record<TKey, TNewValue> WithValue<TNewValue>(TNewValue? value) =>
+        new(MaybeKey, Maybe.Of(value), TimestampMs, Headers);
 
     /// <summary>A copy with another timestamp, cut to whole milliseconds.</summary>
-    public Record<TKey, TValue> WithTimestamp(DateTimeOffset timestamp) => new(MaybeKey, MaybeValue, timestamp.ToUnixTimeMilliseconds(), Headers);
+    public Record<TKey, TValue> WithTimestamp(DateTimeOffset timestamp) =>
+        new(MaybeKey, MaybeValue, timestamp.ToUnixTimeMilliseconds(), Headers);
 
     /// <summary>A copy with these headers in place of its own.</summary>
-    public Record<TKey, TValue> WithHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>> headers) => new(MaybeKey, MaybeValue, TimestampMs, headers);
+    public Record<TKey, TValue> WithHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>> headers) =>
+        new(MaybeKey, MaybeValue, TimestampMs, headers);
 
-    internal Record<TKey, TNewValue> With<TNewValue>(Maybe<TNewValue> value) => new(MaybeKey, value, TimestampMs, Headers);
+    internal Record<TKey, TNewValue> With<TNewValue>(Maybe<TNewValue> value) =>
+        new(MaybeKey, value, TimestampMs, Headers);
 
-    internal Record<TKey, TNewValue> With<TNewValue>(Maybe<TNewValue> value, long timestampMs) => new(MaybeKey, value, timestampMs, Headers);
+    internal Record<TKey, TNewValue> With<TNewValue>(Maybe<TNewValue> value, long timestampMs) =>
+        new(MaybeKey, value, timestampMs, Headers);
 }
 
 /// <summary>A value, or none: the null of Kafka, also for types that have no null.</summary>

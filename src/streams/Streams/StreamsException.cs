@@ -7,9 +7,12 @@ public class StreamsException(string message, Exception? inner = null) : Excepti
     internal bool IsCausedByRecord { get; init; }
 }
 
-/// <summary>A table cannot be queried: the application has not started, is still restoring its state, or has stopped.</summary>
+/// <summary>
+/// A table cannot be queried: the application has not started, is still restoring its state, or has stopped.
+/// </summary>
 /// <param name="state">The application's state.</param>
-public sealed class StateNotReadyException(string message, StreamsState state, Exception? inner = null) : StreamsException(message, inner)
+public sealed class StateNotReadyException(string message, StreamsState state, Exception? inner = null)
+    : StreamsException(message, inner)
 {
     /// <summary>The application's state at the time of the query.</summary>
     public StreamsState State => state;

@@ -31,7 +31,8 @@ public sealed record AsyncCalls
         ArgumentOutOfRangeException.ThrowIfNegative(Retries);
         ArgumentOutOfRangeException.ThrowIfLessThan(BackOff, TimeSpan.FromMilliseconds(1));
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxBackOff, BackOff);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(Timeout));
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(
+            Timeout ?? TimeSpan.MaxValue, TimeSpan.Zero, nameof(Timeout));
     }
 
     /// <param name="failures">How often the call has failed, 1 or more.</param>

@@ -1,12 +1,15 @@
 namespace Milena.Streams;
 
-/// <summary>A stream that is divided: <c>stream.Split().Branch(isRed, out var red).Default(out var others)</c>.</summary>
+/// <summary>
+/// A stream that is divided: <c>stream.Split().Branch(isRed, out var red).Default(out var others)</c>.
+/// </summary>
 public sealed class BranchedKStream<TKey, TValue>
 {
     private readonly List<Func<TKey, TValue, bool>?> _conditions;
     private readonly Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> _addBranch;
 
-    internal BranchedKStream(List<Func<TKey, TValue, bool>?> conditions, Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> add)
+    internal BranchedKStream(
+        List<Func<TKey, TValue, bool>?> conditions, Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> add)
     {
         _conditions = conditions;
         _addBranch = add;
@@ -15,7 +18,8 @@ public sealed class BranchedKStream<TKey, TValue>
     /// <summary>Takes the records that no branch before has taken and for which the condition holds.</summary>
     /// <param name="name">The suffix of the step's name.</param>
     /// <exception cref="InvalidOperationException">The default branch was added before.</exception>
-    public BranchedKStream<TKey, TValue> Branch(Func<TKey, TValue, bool> predicate, out KStream<TKey, TValue> branch, string? name = null)
+    public BranchedKStream<TKey, TValue> Branch(
+        Func<TKey, TValue, bool> predicate, out KStream<TKey, TValue> branch, string? name = null)
     {
         if (_conditions.Contains(null))
         {
@@ -27,5 +31,6 @@ public sealed class BranchedKStream<TKey, TValue>
     }
 
     /// <summary>Takes all records that are left.</summary>
-    public void Default(out KStream<TKey, TValue> branch, string? name = null) => branch = _addBranch(name ?? "0", null);
+    public void Default(out KStream<TKey, TValue> branch, string? name = null) =>
+        branch = _addBranch(name ?? "0", null);
 }

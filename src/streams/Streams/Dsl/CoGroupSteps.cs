@@ -13,12 +13,14 @@ internal abstract class CoGroupMember<TKey, TResult>
     public abstract Func<Node> CreateStep(ICoGroupSteps<TKey, TResult> steps);
 }
 
-internal sealed class CoGroupMember<TKey, TValue, TResult>(KGroupedStream<TKey, TValue> group, Func<TKey, TValue, TResult, TResult> add)
+internal sealed class CoGroupMember<TKey, TValue, TResult>(
+    KGroupedStream<TKey, TValue> group, Func<TKey, TValue, TResult, TResult> add)
     : CoGroupMember<TKey, TResult>
 {
     public override ISerde<TKey> Keys => group.SerdesInUse.Keys;
 
-    public override (NodeDefinition Node, ImmutableHashSet<string> Sources) Connect(string store) => group.Connect(store);
+    public override (NodeDefinition Node, ImmutableHashSet<string> Sources) Connect(string store) =>
+        group.Connect(store);
 
     public override Func<Node> CreateStep(ICoGroupSteps<TKey, TResult> steps) => () => steps.Create(add);
 }
@@ -29,24 +31,33 @@ internal interface ICoGroupSteps<TKey, TResult>
     Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add);
 }
 
-internal sealed class CoGroupSteps<TKey, TResult>(StoredView<TKey, TResult> view, string store, Func<TResult> initial) : ICoGroupSteps<TKey, TResult>
-{
-    public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) => new StreamAggregate<TKey, TValue, TResult>(view, store, initial, add);
-}
-
-internal sealed class WindowedCoGroupSteps<TKey, TResult>(WindowedView<TKey, TResult> view, string store, Func<TResult> initial, Windows windows)
+internal sealed class CoGroupSteps<TKey, TResult>(StoredView<TKey, TResult> view, string store, Func<TResult> initial)
     : ICoGroupSteps<TKey, TResult>
 {
     public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) =>
-        windows.CreateStep(new WindowedAggregation<TKey, TValue, TResult>(view, store, EmitStrategy.OnWindowUpdate, (key, value, before) =>
-        {
-            var old = before.Has ? before.Value : initial();
-            return (add(key, value, old), Maybe.Of(old));
-        }));
+        new StreamAggregate<TKey, TValue, TResult>(view, store, initial, add);
+}
+
+internal sealed class WindowedCoGroupSteps<TKey, TResult>(
+    WindowedView<TKey, TResult> view, string store, Func<TResult> initial, Windows windows)
+    : ICoGroupSteps<TKey, TResult>
+{
+    public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) =>
+        windows.CreateStep(
+            new WindowedAggregation<TKey, TValue, TResult>(
+                view, store, EmitStrategy.OnWindowUpdate, (key, value, before) =>
+                {
+                    var old = before.Has ? before.Value : initial();
+                    return (add(key, value, old), Maybe.Of(old));
+                }));
 }
 
 internal sealed class SessionCoGroupSteps<TKey, TResult>(
-    SessionView<TKey, TResult> view, string store, Func<TResult> initial, Func<TKey, TResult, TResult, TResult> merge, SessionWindows windows)
+    SessionView<TKey, TResult> view,
+    string store,
+    Func<TResult> initial,
+    Func<TKey, TResult, TResult, TResult> merge,
+    SessionWindows windows)
     : ICoGroupSteps<TKey, TResult>
 {
     public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) =>

@@ -3,7 +3,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Several streams that are aggregated together by key: <c>clicks.CoGroup(addClick).CoGroup(views, addView).Aggregate(() => new Visit())</c>.
+/// Several streams that are aggregated together by key: <c>clicks.CoGroup(addClick).CoGroup(views,
+/// addView).Aggregate(() => new Visit())</c>.
 /// </summary>
 public sealed class CoGroupedKStream<TKey, TResult>
 {
@@ -15,7 +16,8 @@ public sealed class CoGroupedKStream<TKey, TResult>
     /// <summary>Takes the records of one more stream.</summary>
     /// <param name="add">Gets the key, the record's value, and the current aggregate.</param>
     /// <returns>This object.</returns>
-    public CoGroupedKStream<TKey, TResult> CoGroup<TValue>(KGroupedStream<TKey, TValue> group, Func<TKey, TValue, TResult, TResult> add)
+    public CoGroupedKStream<TKey, TResult> CoGroup<TValue>(
+        KGroupedStream<TKey, TValue> group, Func<TKey, TValue, TResult, TResult> add)
     {
         _members.Add(new CoGroupMember<TKey, TValue, TResult>(group, add));
         return this;
@@ -23,13 +25,19 @@ public sealed class CoGroupedKStream<TKey, TResult>
 
     /// <summary>Aggregates the records of each key.</summary>
     /// <param name="initial">The initial aggregate of a key.</param>
-    public KTable<TKey, TResult> Aggregate(Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
+    public KTable<TKey, TResult> Aggregate(
+        Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
     {
         var storeName = ResolveStoreName(store);
         var (keys, values) = ResolveSerdes(store);
         var view = new StoredView<TKey, TResult>(storeName);
         return Build(
-            Stores.DefineKeyValueStore(storeName, keys, values, store), new CoGroupSteps<TKey, TResult>(view, storeName, initial), view, keys, values, name);
+            Stores.DefineKeyValueStore(storeName, keys, values, store),
+            new CoGroupSteps<TKey, TResult>(view, storeName, initial),
+            view,
+            keys,
+            values,
+            name);
     }
 
     /// <summary>Divides the records of each key by their times.</summary>
@@ -38,17 +46,23 @@ public sealed class CoGroupedKStream<TKey, TResult>
     /// <summary>Divides the records of each key into sessions.</summary>
     public SessionWindowedCoGroupedKStream<TKey, TResult> WindowedBy(SessionWindows windows) => new(this, windows);
 
-    internal string ResolveStoreName(Materialized<TKey, TResult>? store) => store?.Name ?? _builder.NewStoreName("COGROUPKSTREAM-AGGREGATE-");
+    internal string ResolveStoreName(Materialized<TKey, TResult>? store) =>
+        store?.Name ?? _builder.NewStoreName("COGROUPKSTREAM-AGGREGATE-");
 
     internal (ISerde<TKey> Keys, ISerde<TResult> Values) ResolveSerdes(Materialized<TKey, TResult>? store) =>
         (store?.Keys ?? _members[0].Keys, store?.Values ?? _builder.Serdes.For<TResult>());
 
     internal KTable<TTableKey, TResult> Build<TTableKey>(
-        StoreDefinition store, ICoGroupSteps<TKey, TResult> steps, TableView<TTableKey, TResult> view, ISerde<TTableKey> keys,
-        ISerde<TResult> values, string? name)
+        StoreDefinition store,
+        ICoGroupSteps<TKey, TResult> steps,
+        TableView<TTableKey, TResult> view,
+        ISerde<TTableKey> keys,
+        ISerde<TResult> values,
+        string? name)
     {
         var parents = _members.Select(member => member.Connect(store.Name)).ToList();
-        var sources = parents.SelectMany(parent => parent.Sources).Aggregate(parents[0].Sources, (all, source) => all.Add(source));
+        var sources = parents.SelectMany(parent => parent.Sources)
+            .Aggregate(parents[0].Sources, (all, source) => all.Add(source));
         _builder.Topology.Copartition(sources);
 
         var nodes = new List<ProcessorDefinition>();

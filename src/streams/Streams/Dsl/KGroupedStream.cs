@@ -11,7 +11,8 @@ public sealed partial class KGroupedStream<TKey, TValue>
     private readonly ISerde<TValue>? _values;
     private readonly string? _name;
 
-    internal KGroupedStream(StreamsBuilder builder, KStream<TKey, TValue> stream, ISerde<TKey>? keys, ISerde<TValue>? values, string? name)
+    internal KGroupedStream(
+        StreamsBuilder builder, KStream<TKey, TValue> stream, ISerde<TKey>? keys, ISerde<TValue>? values, string? name)
     {
         _builder = builder;
         _stream = stream;
@@ -35,7 +36,10 @@ public sealed partial class KGroupedStream<TKey, TValue>
     /// <param name="initial">The initial aggregate of a key.</param>
     /// <param name="add">Gets the key, the record's value, and the current aggregate.</param>
     public KTable<TKey, TResult> Aggregate<TResult>(
-        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null)
+        Func<TResult> initial,
+        Func<TKey, TValue, TResult, TResult> add,
+        Materialized<TKey, TResult>? store = null,
+        string? name = null)
     {
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-AGGREGATE-");
         var view = new StoredView<TKey, TResult>(storeName, store?.History is not null);
@@ -49,7 +53,8 @@ public sealed partial class KGroupedStream<TKey, TValue>
     }
 
     /// <summary>Combines the records of each key, beginning with the first.</summary>
-    public KTable<TKey, TValue> Reduce(Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null)
+    public KTable<TKey, TValue> Reduce(
+        Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null)
     {
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-REDUCE-");
         var view = new StoredView<TKey, TValue>(storeName, store?.History is not null);
@@ -63,7 +68,12 @@ public sealed partial class KGroupedStream<TKey, TValue>
     }
 
     internal KTable<TNewKey, TResult> BuildTable<TNewKey, TResult>(
-        string name, StoreDefinition store, Func<Node> create, TableView<TNewKey, TResult> view, ISerde<TNewKey> keys, ISerde<TResult>? values)
+        string name,
+        StoreDefinition store,
+        Func<Node> create,
+        TableView<TNewKey, TResult> view,
+        ISerde<TNewKey> keys,
+        ISerde<TResult>? values)
     {
         var (parent, sources) = _stream.RepartitionForGrouping(_name ?? store.Name, Keys, Values);
         var node = _builder.Topology.Add(new ProcessorDefinition(name, create), parent);
@@ -72,7 +82,8 @@ public sealed partial class KGroupedStream<TKey, TValue>
     }
 
     /// <summary>
-    /// Kafka Streams consumes a name index for a count that has store options but no name. Do the same, so that later generated names match.
+    /// Kafka Streams consumes a name index for a count that has store options but no name. Do the same, so that later
+    /// generated names match.
     /// </summary>
     internal void SkipNameIndex<TNewKey>(Materialized<TNewKey, long>? store)
     {

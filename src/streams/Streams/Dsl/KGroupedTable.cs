@@ -11,7 +11,8 @@ public sealed class KGroupedTable<TKey, TValue>
     private readonly ISerde<TValue> _values;
     private readonly string? _name;
 
-    internal KGroupedTable(StreamsBuilder builder, NodeDefinition node, ISerde<TKey> keys, ISerde<TValue> values, string? name)
+    internal KGroupedTable(
+        StreamsBuilder builder, NodeDefinition node, ISerde<TKey> keys, ISerde<TValue> values, string? name)
     {
         _builder = builder;
         _node = node;
@@ -25,7 +26,9 @@ public sealed class KGroupedTable<TKey, TValue>
         Aggregate(() => 0L, static (_, _, count) => count + 1, static (_, _, count) => count - 1, store, name);
 
     /// <summary>Aggregates the entries of each group.</summary>
-    /// <param name="add">Gets the group's key, the value that was added to the group, and the current aggregate.</param>
+    /// <param name="add">
+    /// Gets the group's key, the value that was added to the group, and the current aggregate.
+    /// </param>
     /// <param name="remove">Like <paramref name="add"/>, for a value that was removed from the group.</param>
     public KTable<TKey, TResult> Aggregate<TResult>(
         Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TValue, TResult, TResult> remove,
@@ -44,7 +47,10 @@ public sealed class KGroupedTable<TKey, TValue>
     /// <param name="add">Gets the current aggregate, and the value that was added to the group.</param>
     /// <param name="remove">Like <paramref name="add"/>, for a value that was removed from the group.</param>
     public KTable<TKey, TValue> Reduce(
-        Func<TValue, TValue, TValue> add, Func<TValue, TValue, TValue> remove, Materialized<TKey, TValue>? store = null, string? name = null) =>
+        Func<TValue, TValue, TValue> add,
+        Func<TValue, TValue, TValue> remove,
+        Materialized<TKey, TValue>? store = null,
+        string? name = null) =>
         BuildTable(
             "KTABLE-REDUCE-",
             add: (_, value, aggregate) => aggregate.Has ? add(aggregate.Value, value) : value,
@@ -63,13 +69,19 @@ public sealed class KGroupedTable<TKey, TValue>
         var topic = (_name ?? storeName) + "-repartition";
         var changeSerde = new ChangeSerde<TValue>(_values);
         _builder.Topology.AddInternalTopic(topic, null);
-        _builder.Topology.Add(new SinkDefinition<TKey, Change<TValue>>(sinkName, topic, null, _keys, changeSerde, null), _node);
-        var repartitionSource = _builder.Topology.Add(new SourceDefinition<TKey, Change<TValue>>(sourceName, [topic], null, _keys, changeSerde, null));
+        _builder.Topology.Add(
+            new SinkDefinition<TKey, Change<TValue>>(sinkName, topic, null, _keys, changeSerde, null), _node);
+        var repartitionSource = _builder.Topology.Add(
+            new SourceDefinition<TKey, Change<TValue>>(sourceName, [topic], null, _keys, changeSerde, null));
         var view = new StoredView<TKey, TResult>(storeName);
         var node = _builder.Topology.Add(
-            new ProcessorDefinition(_builder.ResolveName(name, prefix), () => new TableAggregate<TKey, TValue, TResult>(view, storeName, add, remove)),
+            new ProcessorDefinition(
+                _builder.ResolveName(name, prefix),
+                () => new TableAggregate<TKey, TValue, TResult>(view, storeName, add, remove)),
             repartitionSource);
-        _builder.Topology.AddStore(Stores.DefineKeyValueStore(storeName, _keys, values ?? _builder.Serdes.For<TResult>(), store), node);
-        return new KTable<TKey, TResult>(_builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, [repartitionSource.Name]);
+        _builder.Topology.AddStore(
+            Stores.DefineKeyValueStore(storeName, _keys, values ?? _builder.Serdes.For<TResult>(), store), node);
+        return new KTable<TKey, TResult>(
+            _builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, [repartitionSource.Name]);
     }
 }

@@ -11,23 +11,33 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>Pairs of records of both streams with equal keys and about the same time.</summary>
     /// <param name="name">The prefix for the names of the steps and repartition topics.</param>
     public KStream<TKey, TResult> Join<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        KStream<TKey, TOther> other,
+        Func<TValue, TOther, TResult> join,
+        JoinWindows windows,
+        StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
         AddStreamJoin(other, (_, value, partner) => join(value, partner), windows, JoinKind.Inner, stores, name);
 
     /// <inheritdoc cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>
     public KStream<TKey, TResult> Join<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        KStream<TKey, TOther> other,
+        Func<TKey, TValue, TOther, TResult> join,
+        JoinWindows windows,
+        StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
         AddStreamJoin(other, join, windows, JoinKind.Inner, stores, name);
 
     /// <summary>
     /// As
-    /// <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther},
-    /// string)"/>, but also emits unmatched records of this stream. They are emitted when their window has closed, with the other value's default.
+    /// <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>,
+    /// but also emits unmatched records of this stream. They are emitted when their window has closed, with the other
+    /// value's default.
     /// </summary>
     public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TValue, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        KStream<TKey, TOther> other,
+        Func<TValue, TOther?, TResult> join,
+        JoinWindows windows,
+        StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
         AddStreamJoin(other, (_, value, partner) => join(value, partner), windows, JoinKind.Left, stores, name);
 
@@ -39,11 +49,15 @@ public sealed partial class KStream<TKey, TValue>
 
     /// <summary>
     /// As
-    /// <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther},
-    /// string)"/>, but also emits unmatched records of both streams. They are emitted when their window has closed, with the other value's default.
+    /// <see cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>,
+    /// but also emits unmatched records of both streams. They are emitted when their window has closed, with the other
+    /// value's default.
     /// </summary>
     public KStream<TKey, TResult> OuterJoin<TOther, TResult>(
-        KStream<TKey, TOther> other, Func<TValue?, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
+        KStream<TKey, TOther> other,
+        Func<TValue?, TOther?, TResult> join,
+        JoinWindows windows,
+        StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
         AddStreamJoin(other, (_, value, partner) => join(value, partner), windows, JoinKind.Outer, stores, name);
 
@@ -104,7 +118,8 @@ public sealed partial class KStream<TKey, TValue>
         var merged = topology.Add(
             new ProcessorDefinition(names.Merge, () => new PassThrough<TKey, TResult>()), thisSide, otherSide);
 
-        topology.AddStore(JoinStores.DefineWindowStore(names.ThisStore, windows, keys, values, options), thisWindow, otherSide);
+        topology.AddStore(
+            JoinStores.DefineWindowStore(names.ThisStore, windows, keys, values, options), thisWindow, otherSide);
         if (hasOneStore)
         {
             topology.Connect([thisSide], [names.ThisStore]);
@@ -156,9 +171,12 @@ public sealed partial class KStream<TKey, TValue>
             givenName is null ? generatedName : givenName + suffix;
     }
 
-    /// <summary>Repartitions the stream by key if its keys have changed. Joins without a name share one repartition topic.</summary>
+    /// <summary>
+    /// Repartitions the stream by key if its keys have changed. Joins without a name share one repartition topic.
+    /// </summary>
     /// <param name="keepsKeyless">Whether the join takes records without a key too.</param>
-    private KStream<TKey, TValue> RepartitionForJoin(string? name, ISerde<TKey> keys, ISerde<TValue> values, bool keepsKeyless)
+    private KStream<TKey, TValue> RepartitionForJoin(
+        string? name, ISerde<TKey> keys, ISerde<TValue> values, bool keepsKeyless)
     {
         if (!_isRekeyed)
         {
@@ -167,7 +185,8 @@ public sealed partial class KStream<TKey, TValue>
 
         if (name is null && _sharedRepartition is not null)
         {
-            // Kafka Streams consumes three name indexes for another repartition here. Do the same, so that later generated names match.
+            // Kafka Streams consumes three name indexes for another repartition here. Do the same, so that later
+            // generated names match.
             _builder.NewName("");
             _builder.NewName("");
             _builder.NewName("");

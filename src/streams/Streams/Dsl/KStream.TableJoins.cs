@@ -6,7 +6,8 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>The records whose key the table has.</summary>
     /// <param name="name">Names the step and the repartition topic.</param>
     /// <param name="grace">
-    /// How long records wait for late table updates, in stream time; null for no wait. Requires a table that keeps its history.
+    /// How long records wait for late table updates, in stream time; null for no wait. Requires a table that keeps its
+    /// history.
     /// </param>
     /// <exception cref="ArgumentException">A grace period is given, but the table keeps no history.</exception>
     public KStream<TKey, TResult> Join<TOther, TResult>(
@@ -23,17 +24,27 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>The records for which the table has an entry.</summary>
     /// <param name="keyOf">The table's key for a record.</param>
     public KStream<TKey, TResult> Join<TTableKey, TOther, TResult>(
-        GlobalKTable<TTableKey, TOther> table, Func<TKey, TValue, TTableKey> keyOf, Func<TValue, TOther, TResult> join, string? name = null) =>
+        GlobalKTable<TTableKey, TOther> table,
+        Func<TKey, TValue, TTableKey> keyOf,
+        Func<TValue, TOther, TResult> join,
+        string? name = null) =>
         AddGlobalTableJoin(table, keyOf, join, isLeft: false, name);
 
     /// <summary>All records, with the table's value or its type's default.</summary>
     /// <param name="keyOf">The table's key for a record.</param>
     public KStream<TKey, TResult> LeftJoin<TTableKey, TOther, TResult>(
-        GlobalKTable<TTableKey, TOther> table, Func<TKey, TValue, TTableKey> keyOf, Func<TValue, TOther?, TResult> join, string? name = null) =>
+        GlobalKTable<TTableKey, TOther> table,
+        Func<TKey, TValue, TTableKey> keyOf,
+        Func<TValue, TOther?, TResult> join,
+        string? name = null) =>
         AddGlobalTableJoin(table, keyOf, join, isLeft: true, name);
 
     private KStream<TKey, TResult> AddTableJoin<TOther, TResult>(
-        KTable<TKey, TOther> table, Func<TKey, TValue, TOther, TResult> join, bool isLeft, string? name, TimeSpan? grace)
+        KTable<TKey, TOther> table,
+        Func<TKey, TValue, TOther, TResult> join,
+        bool isLeft,
+        string? name,
+        TimeSpan? grace)
     {
         if (grace is not null && !table.View.IsVersioned)
         {
@@ -50,11 +61,14 @@ public sealed partial class KStream<TKey, TValue>
         var bufferName = grace is null ? null : stepName + "-Buffer";
         var graceMs = (long)(grace ?? default).TotalMilliseconds;
         var node = partitioned.AddProcessor(
-            stepName, () => new StreamTableJoin<TKey, TValue, TKey, TOther, TResult>(table.View.CreateGetter(), static record => record.MaybeKey,
+            stepName,
+            () => new StreamTableJoin<TKey, TValue, TKey, TOther, TResult>(
+                table.View.CreateGetter(), static record => record.MaybeKey,
                 join, isLeft, bufferName, graceMs));
         if (bufferName is not null)
         {
-            _builder.Topology.AddStore(JoinStores.DefineGraceBuffer(bufferName, partitioned.Keys, partitioned.Values), node);
+            _builder.Topology.AddStore(
+                JoinStores.DefineGraceBuffer(bufferName, partitioned.Keys, partitioned.Values), node);
         }
 
         _builder.Topology.Connect([node], table.View.Stores);
@@ -62,13 +76,20 @@ public sealed partial class KStream<TKey, TValue>
     }
 
     private KStream<TKey, TResult> AddGlobalTableJoin<TTableKey, TOther, TResult>(
-        GlobalKTable<TTableKey, TOther> table, Func<TKey, TValue, TTableKey> keyOf, Func<TValue, TOther, TResult> join, bool isLeft, string? name)
+        GlobalKTable<TTableKey, TOther> table,
+        Func<TKey, TValue, TTableKey> keyOf,
+        Func<TValue, TOther, TResult> join,
+        bool isLeft,
+        string? name)
     {
         // Kafka Streams uses the LEFTJOIN prefix for inner joins with global tables too.
         var node = AddProcessor(
             _builder.ResolveName(name, "KSTREAM-LEFTJOIN-"),
             () => new StreamTableJoin<TKey, TValue, TTableKey, TOther, TResult>(
-                table.CreateGetter(), record => Maybe.Of(keyOf(record.Key, record.Value)), (_, value, other) => join(value, other), isLeft));
+                table.CreateGetter(),
+                record => Maybe.Of(keyOf(record.Key, record.Value)),
+                (_, value, other) => join(value, other),
+                isLeft));
         return new KStream<TKey, TResult>(_builder, node, _keys, null, _sources, _isRekeyed);
     }
 }

@@ -19,8 +19,11 @@ public sealed partial class KTable<TKey, TValue>
         Materialized<TKey, TResult>? store = null, string? name = null) =>
         AddForeignKeyJoin(other, foreignKey, join, isLeft: false, store, name);
 
-    /// <summary>All entries, with the value of the entry of another table that they refer to, or its type's default.</summary>
-    /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"
+    /// <summary>
+    /// All entries, with the value of the entry of another table that they refer to, or its type's default.
+    /// </summary>
+    /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey},
+    /// Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"
     ///     path="/param"/>
     public KTable<TKey, TResult> LeftJoin<TOtherKey, TOther, TResult>(
         KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join,
@@ -34,12 +37,17 @@ public sealed partial class KTable<TKey, TValue>
         AddForeignKeyJoin(other, foreignKey, join, isLeft: true, store, name);
 
     /// <remarks>
-    /// Each entry sends a subscription with its foreign key to the other table's task. That task stores it, and responds with the value at once and
-    /// after each change. So each of the two internal topics is keyed like the table that reads it.
+    /// Each entry sends a subscription with its foreign key to the other table's task. That task stores it, and
+    /// responds with the value at once and after each change. So each of the two internal topics is keyed like the
+    /// table that reads it.
     /// </remarks>
     private KTable<TKey, TResult> AddForeignKeyJoin<TOtherKey, TOther, TResult>(
-        KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join, bool isLeft,
-        Materialized<TKey, TResult>? store, string? name)
+        KTable<TOtherKey, TOther> other,
+        Func<TKey, TValue, TOtherKey?> foreignKey,
+        Func<TValue, TOther, TResult> join,
+        bool isLeft,
+        Materialized<TKey, TResult>? store,
+        string? name)
     {
         const string Prefix = "KTABLE-FK-JOIN-";
         string CreateName(string suffix, string generatedPrefix) => _builder.DeriveName(name, suffix, generatedPrefix);
@@ -52,26 +60,36 @@ public sealed partial class KTable<TKey, TValue>
         View.EnableOldValues(evenIfStored: true);
 
         // 1. This table sends subscriptions, keyed by the foreign key.
-        var subscriptionTopic = CreateName("-subscription-registration", Prefix + "SUBSCRIPTION-REGISTRATION-") + "-topic";
+        var subscriptionTopic = CreateName("-subscription-registration", Prefix + "SUBSCRIPTION-REGISTRATION-")
+            + "-topic";
         var serdes = new ForeignKeySerdes<TKey, TValue, TOtherKey>(keys, values, otherKeys, subscriptionTopic);
         var subscriptionSerde = new SubscriptionSerde<TKey>(keys, subscriptionTopic + "-pk");
         topology.AddInternalTopic(subscriptionTopic, null);
         var senders = new ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>>();
-        bool TryResubscribe(TaskContext context, Record<TKey, TValue> entry) => senders.TryGetValue(context, out var sender) && sender.TryResubscribe(entry);
+        bool TryResubscribe(TaskContext context, Record<TKey, TValue> entry) =>
+            senders.TryGetValue(context, out var sender) && sender.TryResubscribe(entry);
 
         var subscriptionSender = AddProcessor(
             CreateName("-subscription-registration-processor", Prefix + "SUBSCRIPTION-REGISTRATION-"),
             () => new ForeignKeySend<TKey, TValue, TOtherKey>(foreignKey, serdes, isLeft, senders));
-        topology.Add(new SinkDefinition<TOtherKey, ForeignKeySubscription<TKey>>(CreateName("-subscription-registration-sink", "KTABLE-SINK-"), subscriptionTopic,
-            null, otherKeys, subscriptionSerde, null), subscriptionSender);
+        topology.Add(
+            new SinkDefinition<TOtherKey, ForeignKeySubscription<TKey>>(
+                CreateName("-subscription-registration-sink", "KTABLE-SINK-"), subscriptionTopic,
+                null, otherKeys, subscriptionSerde, null), subscriptionSender);
         var subscriptionSource = topology.Add(
             new SourceDefinition<TOtherKey, ForeignKeySubscription<TKey>>(
-                CreateName("-subscription-registration-source", "KTABLE-SOURCE-"), [subscriptionTopic], null, otherKeys, subscriptionSerde, null));
+                CreateName("-subscription-registration-source", "KTABLE-SOURCE-"),
+                [subscriptionTopic],
+                null,
+                otherKeys,
+                subscriptionSerde,
+                null));
         topology.Copartition(other._sources.Add(subscriptionSource.Name));
 
         // 2. The other table's task stores them, and responds to each subscription and to each change of its table.
         var subscriberStore = CreateName("-subscription-store", Prefix + "SUBSCRIPTION-STATE-STORE-");
-        Subscribers<TKey, TOtherKey> CreateSubscribers() => new(subscriberStore, serdes.CreateKeys(), serdes.CreateOtherKeys());
+        Subscribers<TKey, TOtherKey> CreateSubscribers() =>
+            new(subscriberStore, serdes.CreateKeys(), serdes.CreateOtherKeys());
         var subscriptionReceiver = topology.Add(
             new ProcessorDefinition(CreateName("-subscription-receive", Prefix + "SUBSCRIPTION-PROCESSOR-"),
                 () => new ForeignKeyReceive<TKey, TOtherKey>(CreateSubscribers())), subscriptionSource);
@@ -80,9 +98,13 @@ public sealed partial class KTable<TKey, TValue>
                 CreateName("-subscription-join-foreign", Prefix + "SUBSCRIPTION-PROCESSOR-"),
                 () => new ForeignKeyResponder<TKey, TOtherKey, TOther>(other.View.CreateGetter())),
             subscriptionReceiver);
-        var changeNotifier = other.AddProcessor(CreateName("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+        var changeNotifier = other.AddProcessor(
+            CreateName("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"),
             () => new ForeignKeyChange<TKey, TOtherKey, TOther>(CreateSubscribers()));
-        topology.AddStore(JoinStores.DefineSubscriptionStore(subscriberStore, subscriptionSerde), subscriptionReceiver, changeNotifier);
+        topology.AddStore(
+            JoinStores.DefineSubscriptionStore(subscriberStore, subscriptionSerde),
+            subscriptionReceiver,
+            changeNotifier);
         topology.Connect([responder], other.View.Stores);
 
         // 3. The responses return to this table's task, which joins them with its current values.
@@ -97,13 +119,19 @@ public sealed partial class KTable<TKey, TValue>
             changeNotifier);
         var responseSource = topology.Add(
             new SourceDefinition<TKey, SubscriptionResponse<TOther>>(
-                CreateName("-subscription-response-source", "KTABLE-SOURCE-"), [responseTopic], null, keys, responseSerde, null));
+                CreateName("-subscription-response-source", "KTABLE-SOURCE-"),
+                [responseTopic],
+                null,
+                keys,
+                responseSerde,
+                null));
         var sources = _sources.Add(responseSource.Name);
         topology.Copartition(sources);
         var resolver = topology.Add(
             new ProcessorDefinition(
                 CreateName("-subscription-response-resolver", Prefix + "SUBSCRIPTION-RESPONSE-RESOLVER-PROCESSOR-"),
-                () => new ForeignKeyResult<TKey, TValue, TOther, TResult>(View.CreateGetter(), serdes.CreateValues(), join, isLeft, TryResubscribe)),
+                () => new ForeignKeyResult<TKey, TValue, TOther, TResult>(
+                    View.CreateGetter(), serdes.CreateValues(), join, isLeft, TryResubscribe)),
             responseSource);
         topology.Connect([resolver], View.Stores);
 

@@ -3,7 +3,10 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>How a table stores its entries. A string converts implicitly, and names the store.</summary>
-/// <remarks>The names are those of Kafka Streams. A named store can be queried, and keeps its changelog topic when the topology changes.</remarks>
+/// <remarks>
+/// The names are those of Kafka Streams. A named store can be queried, and keeps its changelog topic when the topology
+/// changes.
+/// </remarks>
 public sealed record Materialized<TKey, TValue>
 {
     /// <summary>Null for a generated name.</summary>
@@ -15,26 +18,35 @@ public sealed record Materialized<TKey, TValue>
     /// <summary>The format of the values; null for that of the table.</summary>
     public ISerde<TValue>? Values { get; init; }
 
-    /// <summary>Whether the store has a changelog topic. Without one, a task that moves starts with an empty store.</summary>
+    /// <summary>
+    /// Whether the store has a changelog topic. Without one, a task that moves starts with an empty store.
+    /// </summary>
     public bool IsLogged { get; init; } = true;
 
     /// <summary>Settings of the changelog topic, such as <c>min.insync.replicas</c>.</summary>
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>How long windows are kept. Null for as long as they accept records, which is also the minimum.</summary>
+    /// <summary>
+    /// How long windows are kept. Null for as long as they accept records, which is also the minimum.
+    /// </summary>
     public TimeSpan? Retention { get; init; }
 
     /// <summary>
-    /// How long replaced values are kept, so that joins and queries can look up the value at an earlier time; null to keep only the latest value.
+    /// How long replaced values are kept, so that joins and queries can look up the value at an earlier time; null to
+    /// keep only the latest value.
     /// </summary>
     /// <remarks>Records that are older than the history are dropped. Only for tables without windows.</remarks>
     public TimeSpan? History { get; init; }
 
     /// <summary>
-    /// Opens a store of the application's own for each task, in place of the built-in one. It gets the store's name with the task's id, and has to
-    /// return an empty map, which the changelog fills. Only for tables without windows and without a history.
+    /// Opens a store of the application's own for each task, in place of the built-in one. It gets the store's name
+    /// with the task's id, and has to return an empty map, which the changelog fills. Only for tables without windows
+    /// and without a history.
     /// </summary>
-    /// <remarks>A value in the map begins with its timestamp: 8 bytes, big-endian, in milliseconds. The map is disposed when its task ends.</remarks>
+    /// <remarks>
+    /// A value in the map begins with its timestamp: 8 bytes, big-endian, in milliseconds. The map is disposed when its
+    /// task ends.
+    /// </remarks>
     public Func<string, IDiskMap>? OwnStore { get; init; }
 
     /// <summary>A store with this name and the default settings.</summary>

@@ -11,10 +11,14 @@ public abstract class Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>
     {
     }
 
-    /// <summary>Called for each record. <see cref="StreamsOptions.OnUnprocessed"/> decides about a record for which it throws.</summary>
+    /// <summary>
+    /// Called for each record. <see cref="StreamsOptions.OnUnprocessed"/> decides about a record for which it throws.
+    /// </summary>
     public abstract void Process(Record<TKeyIn, TValueIn> record);
 
-    /// <summary>Called when the task ends or moves to another thread: the place to release what <see cref="Open"/> has taken.</summary>
+    /// <summary>
+    /// Called when the task ends or moves to another thread: the place to release what <see cref="Open"/> has taken.
+    /// </summary>
     public virtual void Close()
     {
     }
@@ -41,8 +45,11 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
     /// <summary>The offset of the current record; null within a scheduled action.</summary>
     public long? Offset => _task.Source?.Offset;
 
-    /// <summary>The stream time: the highest timestamp of this task's records so far; null before the first record.</summary>
-    public DateTimeOffset? StreamTime => _task.StreamTimeMs < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(_task.StreamTimeMs);
+    /// <summary>
+    /// The stream time: the highest timestamp of this task's records so far; null before the first record.
+    /// </summary>
+    public DateTimeOffset? StreamTime =>
+        _task.StreamTimeMs < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(_task.StreamTimeMs);
 
     /// <summary>The time of the application's clock, <see cref="StreamsOptions.Time"/>.</summary>
     public DateTimeOffset Now => _task.Time.GetUtcNow();
@@ -53,29 +60,38 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
     public void Forward(Record<TKeyOut, TValueOut> record, string? child = null) => _forward(record, child);
 
     /// <summary>This task's part of a store, to read and write.</summary>
-    /// <exception cref="StreamsException">The processor was added without this store, or it has other types.</exception>
-    public IKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(string name) => _task.Store<KeyValueStore<TKey, TValue>>(name);
+    /// <exception cref="StreamsException">
+    /// The processor was added without this store, or it has other types.
+    /// </exception>
+    public IKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(string name) =>
+        _task.Store<KeyValueStore<TKey, TValue>>(name);
 
     /// <summary>This task's part of a store that keeps earlier values, to read and write.</summary>
-    /// <exception cref="StreamsException">The processor was added without this store, it has other types, or it keeps no history.</exception>
-    public IVersionedKeyValueStore<TKey, TValue> VersionedKeyValueStore<TKey, TValue>(string name) => _task.Store<VersionedStore<TKey, TValue>>(name);
+    /// <exception cref="StreamsException">
+    /// The processor was added without this store, it has other types, or it keeps no history.
+    /// </exception>
+    public IVersionedKeyValueStore<TKey, TValue> VersionedKeyValueStore<TKey, TValue>(string name) =>
+        _task.Store<VersionedStore<TKey, TValue>>(name);
 
     /// <summary>This task's part of a table with windows, to read.</summary>
     /// <exception cref="StreamsException">There is no such table here.</exception>
-    public IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(string name) => _task.Store<WindowStore<TKey, TValue>>(name);
+    public IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(string name) =>
+        _task.Store<WindowStore<TKey, TValue>>(name);
 
     /// <summary>This task's part of a table with sessions, to read.</summary>
     /// <exception cref="StreamsException">There is no such table here.</exception>
-    public IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(string name) => _task.Store<SessionStore<TKey, TValue>>(name);
+    public IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(string name) =>
+        _task.Store<SessionStore<TKey, TValue>>(name);
 
     /// <summary>Schedules a periodic action (a punctuation). It runs between two records.</summary>
     /// <param name="action">Gets the time now, of the kind that was asked for.</param>
     /// <param name="start">
-    /// The time of the first call. Later calls follow at whole intervals from it, even if it is in the past. Null for one interval from now (clock
-    /// time) or for the next record (stream time).
+    /// The time of the first call. Later calls follow at whole intervals from it, even if it is in the past. Null for
+    /// one interval from now (clock time) or for the next record (stream time).
     /// </param>
     /// <returns>Disposing it ends the calls.</returns>
-    public IDisposable Schedule(TimeSpan interval, PunctuationTime by, Action<DateTimeOffset> action, DateTimeOffset? start = null)
+    public IDisposable Schedule(
+        TimeSpan interval, PunctuationTime by, Action<DateTimeOffset> action, DateTimeOffset? start = null)
     {
         void RunAction(DateTimeOffset now)
         {
@@ -87,7 +103,8 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
     }
 }
 
-internal sealed class ProcessorNode<TKeyIn, TValueIn, TKeyOut, TValueOut>(Processor<TKeyIn, TValueIn, TKeyOut, TValueOut> processor)
+internal sealed class ProcessorNode<TKeyIn, TValueIn, TKeyOut, TValueOut>(
+    Processor<TKeyIn, TValueIn, TKeyOut, TValueOut> processor)
     : Operator<TKeyIn, TValueIn, TKeyOut, TValueOut>
 {
     public override void Open(TaskContext context)

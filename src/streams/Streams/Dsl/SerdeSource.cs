@@ -7,7 +7,10 @@ namespace Milena.Streams;
 /// <summary>Gives the formats of keys and values for which a topology names none.</summary>
 public abstract class SerdeSource
 {
-    /// <summary>Strings, bytes and numbers as in <see cref="Serdes"/>, everything else as JSON of its properties, or else of its fields.</summary>
+    /// <summary>
+    /// Strings, bytes and numbers as in <see cref="Serdes"/>, everything else as JSON of its properties, or else of its
+    /// fields.
+    /// </summary>
     public static SerdeSource Default { get; } = new JsonSource(DefaultJson.Options);
 
     /// <summary>As <see cref="Default"/>, with JSON written and read as these options say.</summary>
@@ -51,7 +54,8 @@ public abstract class SerdeSource
         {
             if (Nullable.GetUnderlyingType(typeof(T)) is { } underlying)
             {
-                var underlyingSerde = typeof(Known<>).MakeGenericType(underlying).GetProperty(nameof(Serde))!.GetValue(null);
+                var underlyingSerde = typeof(Known<>).MakeGenericType(underlying)
+                    .GetProperty(nameof(Serde))!.GetValue(null);
                 if (underlyingSerde is null)
                 {
                     return null;
@@ -71,7 +75,9 @@ public abstract class SerdeSource
         }
     }
 
-    /// <summary>Writes a nullable type like its underlying type. That is enough, because a serde is never called for null.</summary>
+    /// <summary>
+    /// Writes a nullable type like its underlying type. That is enough, because a serde is never called for null.
+    /// </summary>
     private sealed class NullableSerde<T> : ISerde<T?>
         where T : struct
     {
@@ -91,6 +97,7 @@ public abstract class SerdeSource
         }
 
         public T Read(ReadOnlySpan<byte> bytes) =>
-            JsonSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The JSON is null, and a value was expected.");
+            JsonSerializer.Deserialize<T>(bytes, options)
+            ?? throw new FormatException("The JSON is null, and a value was expected.");
     }
 }

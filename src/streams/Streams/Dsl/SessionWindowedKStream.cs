@@ -10,7 +10,8 @@ public sealed class SessionWindowedKStream<TKey, TValue>
     private readonly SessionWindows _windows;
     private readonly EmitStrategy _emit;
 
-    internal SessionWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, SessionWindows windows, EmitStrategy emit)
+    internal SessionWindowedKStream(
+        StreamsBuilder builder, KGroupedStream<TKey, TValue> group, SessionWindows windows, EmitStrategy emit)
     {
         _builder = builder;
         _group = group;
@@ -22,14 +23,16 @@ public sealed class SessionWindowedKStream<TKey, TValue>
     public KTable<Windowed<TKey>, long> Count(Materialized<TKey, long>? store = null, string? name = null)
     {
         _group.SkipNameIndex(store);
-        return Aggregate(() => 0L, static (_, _, count) => count + 1, static (_, left, right) => left + right, store, name);
+        return Aggregate(
+            () => 0L, static (_, _, count) => count + 1, static (_, left, right) => left + right, store, name);
     }
 
     /// <summary>Aggregates the records of each session.</summary>
     /// <param name="initial">The initial aggregate of a session.</param>
     /// <param name="add">Gets the key, the record's value, and the current aggregate.</param>
     /// <param name="merge">
-    /// Merges the aggregates of two sessions. Gets the key, the aggregate so far, and last the aggregate of an existing session.
+    /// Merges the aggregates of two sessions. Gets the key, the aggregate so far, and last the aggregate of an existing
+    /// session.
     /// </param>
     public KTable<Windowed<TKey>, TResult> Aggregate<TResult>(
         Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TResult, TResult, TResult> merge,

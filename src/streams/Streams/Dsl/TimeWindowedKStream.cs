@@ -10,7 +10,8 @@ public sealed class TimeWindowedKStream<TKey, TValue>
     private readonly Windows _windows;
     private readonly EmitStrategy _emit;
 
-    internal TimeWindowedKStream(StreamsBuilder builder, KGroupedStream<TKey, TValue> group, Windows windows, EmitStrategy emit)
+    internal TimeWindowedKStream(
+        StreamsBuilder builder, KGroupedStream<TKey, TValue> group, Windows windows, EmitStrategy emit)
     {
         _builder = builder;
         _group = group;
@@ -31,7 +32,10 @@ public sealed class TimeWindowedKStream<TKey, TValue>
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Aggregate"/>
     public KTable<Windowed<TKey>, TResult> Aggregate<TResult>(
-        Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null) =>
+        Func<TResult> initial,
+        Func<TKey, TValue, TResult, TResult> add,
+        Materialized<TKey, TResult>? store = null,
+        string? name = null) =>
         BuildTable("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, before) =>
         {
             var previousAggregate = before.Has ? before.Value : initial();

@@ -14,7 +14,8 @@ public sealed class TimeWindowedCoGroupedKStream<TKey, TResult>
 
     /// <summary>Aggregates the records of each key and window.</summary>
     /// <param name="initial">The initial aggregate of a window.</param>
-    public KTable<Windowed<TKey>, TResult> Aggregate(Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
+    public KTable<Windowed<TKey>, TResult> Aggregate(
+        Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
     {
         var storeName = _group.ResolveStoreName(store);
         var (keys, values) = _group.ResolveSerdes(store);
@@ -44,10 +45,14 @@ public sealed class SessionWindowedCoGroupedKStream<TKey, TResult>
     /// <summary>Aggregates the records of each session.</summary>
     /// <param name="initial">The initial aggregate of a session.</param>
     /// <param name="merge">
-    /// Merges the aggregates of two sessions. Gets the key, the aggregate so far, and last the aggregate of an existing session.
+    /// Merges the aggregates of two sessions. Gets the key, the aggregate so far, and last the aggregate of an existing
+    /// session.
     /// </param>
     public KTable<Windowed<TKey>, TResult> Aggregate(
-        Func<TResult> initial, Func<TKey, TResult, TResult, TResult> merge, Materialized<TKey, TResult>? store = null, string? name = null)
+        Func<TResult> initial,
+        Func<TKey, TResult, TResult, TResult> merge,
+        Materialized<TKey, TResult>? store = null,
+        string? name = null)
     {
         var storeName = _group.ResolveStoreName(store);
         var (keys, values) = _group.ResolveSerdes(store);

@@ -3,10 +3,13 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Reads the keys and values of a batch into one buffer, which the next batch uses again. So a record needs no arrays.</summary>
+/// <summary>
+/// Reads the keys and values of a batch into one buffer, which the next batch uses again. So a record needs no arrays.
+/// </summary>
 /// <remarks>
-/// It serves one consumer. The bytes of a record are valid until <see cref="Reuse"/>, and only serdes see them, as spans. A record that waits longer,
-/// or goes to the application's code, is copied first. A missing key or value is a segment without an array.
+/// It serves one consumer. The bytes of a record are valid until <see cref="Reuse"/>, and only serdes see them, as
+/// spans. A record that waits longer, or goes to the application's code, is copied first. A missing key or value is a
+/// segment without an array.
 /// </remarks>
 internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
 {
@@ -18,7 +21,8 @@ internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
 
     /// <summary>Copies the record's key and value out of the shared buffer.</summary>
     public static ConsumedRecord<byte[], byte[]> Copy(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) =>
-        new(record.Topic, record.Partition, record.Offset, record.Timestamp, Copy(record.Key), Copy(record.Value), record.Headers)
+        new(record.Topic, record.Partition, record.Offset, record.Timestamp, Copy(record.Key), Copy(
+            record.Value), record.Headers)
         {
             LeaderEpoch = record.LeaderEpoch,
         };

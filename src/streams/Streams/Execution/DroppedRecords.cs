@@ -4,9 +4,12 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Counts dropped records, such as those that are too late for their window or lack a key that a step needs.</summary>
+/// <summary>
+/// Counts dropped records, such as those that are too late for their window or lack a key that a step needs.
+/// </summary>
 /// <param name="tell">As <see cref="StreamsOptions.OnDropped"/>.</param>
-internal sealed partial class DroppedRecords(ILogger logger, Action<string, (TopicPartition Partition, long Offset)?>? tell = null)
+internal sealed partial class DroppedRecords(
+    ILogger logger, Action<string, (TopicPartition Partition, long Offset)?>? tell = null)
 {
     public const string Unreadable = "it cannot be read";
 
@@ -41,6 +44,7 @@ internal sealed partial class DroppedRecords(ILogger logger, Action<string, (Top
     }
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "A record of {Partition} at offset {Offset} is dropped: {Reason}. Further ones are only counted")]
+        Level = LogLevel.Warning,
+        Message = "A record of {Partition} at offset {Offset} is dropped: {Reason}. Further ones are only counted")]
     private static partial void First(ILogger logger, TopicPartition? partition, long? offset, string reason);
 }

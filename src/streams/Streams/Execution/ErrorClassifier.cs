@@ -5,22 +5,33 @@ using Milena.Platform;
 namespace Milena.Streams;
 
 /// <summary>
-/// Distinguishes failures that a record caused from failures that any record would have met. Only the first kind may skip a record.
+/// Distinguishes failures that a record caused from failures that any record would have met. Only the first kind may
+/// skip a record.
 /// </summary>
 internal static class ErrorClassifier
 {
-    /// <summary>Whether the same work may succeed later: the memory was short, or the cluster did not respond.</summary>
+    /// <summary>
+    /// Whether the same work may succeed later: the memory was short, or the cluster did not respond.
+    /// </summary>
     /// <remarks>A missing topic does not count, because a record may have chosen the topic's name.</remarks>
     public static bool IsTransient(Exception error) => Causes.IsOutOfMemory(error)
         || IsMemoryLimit(error)
-        || Causes.Any(error, static cause => cause is ClientException { IsRetriable: true, Code: not ErrorCode.UnknownTopicOrPartition });
+        || Causes.Any(
+            error,
+            static cause =>
+                cause is ClientException { IsRetriable: true, Code: not ErrorCode.UnknownTopicOrPartition });
 
-    /// <summary>Whether a reservation was refused. Unlike a full heap, that interrupts no change of a store or buffer.</summary>
-    public static bool IsMemoryLimit(Exception error) => Causes.Any(error, static cause => cause is MemoryLimitException);
+    /// <summary>
+    /// Whether a reservation was refused. Unlike a full heap, that interrupts no change of a store or buffer.
+    /// </summary>
+    public static bool IsMemoryLimit(Exception error) =>
+        Causes.Any(error, static cause => cause is MemoryLimitException);
 
-    public static bool IsCausedByRecord(Exception error) => !IsTransient(error) && !Causes.Any(error, IsCausedByProgram);
+    public static bool IsCausedByRecord(Exception error) =>
+        !IsTransient(error) && !Causes.Any(error, IsCausedByProgram);
 
     private static bool IsCausedByProgram(Exception cause) =>
-        cause is TypeLoadException or TypeInitializationException or FileLoadException or BadImageFormatException or ThreadInterruptedException
+        cause is TypeLoadException or TypeInitializationException or FileLoadException or BadImageFormatException
+            or ThreadInterruptedException
             or SerdeNotReadyException;
 }

@@ -21,9 +21,14 @@ public sealed record FailedRecord(ConsumedRecord<byte[], byte[]> Record, Excepti
     internal bool IsOfKey { get; init; }
 }
 
-/// <summary>Handles records that cannot be read, or whose processing throws. A record is never skipped for an error that it did not cause.</summary>
+/// <summary>
+/// Handles records that cannot be read, or whose processing throws. A record is never skipped for an error that it did
+/// not cause.
+/// </summary>
 internal sealed class ErrorHandling(
-    Func<FailedRecord, ErrorResponse> onUnreadable, Func<FailedRecord, ErrorResponse> onUnprocessed, Action<FailedRecord> sendDeadLetter)
+    Func<FailedRecord, ErrorResponse> onUnreadable,
+    Func<FailedRecord, ErrorResponse> onUnprocessed,
+    Action<FailedRecord> sendDeadLetter)
 {
     public static ErrorHandling Fails { get; } = new(_ => ErrorResponse.Fail, _ => ErrorResponse.Fail, _ => { });
 

@@ -7,7 +7,8 @@ internal interface IOutput
 {
     int PartitionsOf(string topic);
 
-    void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values);
+    void Send<TKey, TValue>(
+        string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values);
 
     /// <summary>Writes what has changed in a store.</summary>
     /// <param name="value">Null if the entry is gone.</param>

@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 
 namespace Milena.Streams;
 
-/// <summary>A header that identifies the task that wrote a record to a <see cref="TimedTopic"/>. The reading task removes it.</summary>
+/// <summary>
+/// A header that identifies the task that wrote a record to a <see cref="TimedTopic"/>. The reading task removes it.
+/// </summary>
 /// <remarks>
 /// The header's value, big-endian:
 /// <code>
@@ -14,7 +16,8 @@ namespace Milena.Streams;
 /// </remarks>
 /// <param name="Writer">The partition number of the writing task.</param>
 /// <param name="LimitMs">
-/// The writer may still send earlier records, down to this time, because it reads timed topics itself or waits for service calls.
+/// The writer may still send earlier records, down to this time, because it reads timed topics itself or waits for
+/// service calls.
 /// </param>
 internal readonly record struct Origin(int Writer, long LimitMs)
 {
@@ -22,12 +25,21 @@ internal readonly record struct Origin(int Writer, long LimitMs)
     private const int WriterPosition = sizeof(short);
     private const int LimitPosition = sizeof(short) + sizeof(int);
 
-    /// <returns>Null for a record that an earlier version has written, which may carry the header of an earlier topic.</returns>
+    /// <returns>
+    /// Null for a record that an earlier version has written, which may carry the header of an earlier topic.
+    /// </returns>
     public static Origin? ExtractFromHeaders(TimedTopic topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         for (var i = headers.Count - 1; i >= 0; i--)
         {
-            if (headers[i] is not { Key: HeaderKey, Value: { Length: LimitPosition or LimitPosition + sizeof(long) } bytes })
+            if (headers[i] is not
+                {
+                    Key: HeaderKey, Value:
+                    {
+                        Length: LimitPosition
+                or LimitPosition + sizeof(long)
+                    } bytes
+                })
             {
                 continue;
             }

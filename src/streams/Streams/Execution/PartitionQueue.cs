@@ -4,9 +4,12 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Returns the timestamp of a record.</summary>
-/// <param name="partitionTime">The highest timestamp of the record's partition so far; before 1970 for the first record.</param>
+/// <param name="partitionTime">
+/// The highest timestamp of the record's partition so far; before 1970 for the first record.
+/// </param>
 /// <returns>The timestamp. A time before 1970 drops the record.</returns>
-public delegate DateTimeOffset TimestampExtractor<TKey, TValue>(Record<TKey, TValue> record, DateTimeOffset partitionTime);
+public delegate DateTimeOffset TimestampExtractor<TKey, TValue>(
+    Record<TKey, TValue> record, DateTimeOffset partitionTime);
 
 /// <summary>Records of one partition that wait for their task.</summary>
 internal abstract class PartitionQueue(TopicPartition partition)
@@ -28,7 +31,9 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <summary>The offset of the next record.</summary>
     public long HeadOffset => Next.Peek().Offset;
 
-    /// <summary>The offset of the last record that was given to the steps, even if they failed; null before the first.</summary>
+    /// <summary>
+    /// The offset of the last record that was given to the steps, even if they failed; null before the first.
+    /// </summary>
     public long? TakenOffset { get; protected set; }
 
     /// <summary>How far the last failed attempt had come; null for none.</summary>
@@ -47,7 +52,8 @@ internal abstract class PartitionQueue(TopicPartition partition)
     protected long LatestMs { get; set; } = -1;
 
     /// <summary>The queue that has the next record.</summary>
-    protected Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> Next => _owned.Count > 0 ? _owned : _borrowed;
+    protected Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> Next =>
+        _owned.Count > 0 ? _owned : _borrowed;
 
     /// <summary>Restores the partition time that another task had reached.</summary>
     public void Restore(long timeMs)
@@ -62,14 +68,16 @@ internal abstract class PartitionQueue(TopicPartition partition)
     public void Add(ConsumedRecord<byte[], byte[]> record)
     {
         CopyBorrowed();
-        _owned.Enqueue(new(record.Topic, record.Partition, record.Offset, record.Timestamp, record.Key!, record.Value!, record.Headers)
+        _owned.Enqueue(new(
+            record.Topic, record.Partition, record.Offset, record.Timestamp, record.Key!, record.Value!, record.Headers)
         {
             LeaderEpoch = record.LeaderEpoch,
         });
     }
 
     /// <summary>
-    /// Adds a record of <see cref="BorrowedBytes"/>, whose bytes must stay as they are until <see cref="CopyBorrowed"/> has been called.
+    /// Adds a record of <see cref="BorrowedBytes"/>, whose bytes must stay as they are until <see cref="CopyBorrowed"/>
+    /// has been called.
     /// </summary>
     public void AddBorrowed(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) => _borrowed.Enqueue(record);
 
@@ -78,7 +86,8 @@ internal abstract class PartitionQueue(TopicPartition partition)
     {
         while (_borrowed.TryDequeue(out var record))
         {
-            _owned.Enqueue(record with { Key = BorrowedBytes.Copy(record.Key)!, Value = BorrowedBytes.Copy(record.Value)! });
+            _owned.Enqueue(
+                record with { Key = BorrowedBytes.Copy(record.Key)!, Value = BorrowedBytes.Copy(record.Value)! });
         }
     }
 
@@ -87,14 +96,22 @@ internal abstract class PartitionQueue(TopicPartition partition)
 }
 
 internal sealed class PartitionQueue<TKey, TValue>(
-    Receiver<TKey, TValue> sourceNode, TopicPartition partition, ISerde<TKey> keys, ISerde<TValue> values, TimestampExtractor<TKey, TValue>? extractTimestamp,
-    TaskContext context, ErrorHandling errors)
+    Receiver<TKey, TValue> sourceNode,
+    TopicPartition partition,
+    ISerde<TKey> keys,
+    ISerde<TValue> values,
+    TimestampExtractor<TKey, TValue>? extractTimestamp,
+    TaskContext context,
+    ErrorHandling errors)
     : PartitionQueue(partition)
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, partition.Topic, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, partition.Topic, isKey: false);
 
-    /// <summary>The next record, once it is decoded. The others wait as bytes, so that their objects do not outlive garbage collections.</summary>
+    /// <summary>
+    /// The next record, once it is decoded. The others wait as bytes, so that their objects do not outlive garbage
+    /// collections.
+    /// </summary>
     private Decoded _head;
     private bool _hasHead;
 
@@ -131,7 +148,8 @@ internal sealed class PartitionQueue<TKey, TValue>(
             var failed = new FailedRecord(context.CurrentRecord!, error) { IsOfKey = _isKeyUnreadable };
             if (!errors.SkipUnreadable(failed))
             {
-                throw new StreamsException($"The record of {Partition} at offset {raw.Offset} cannot be read: {error.Message}", error);
+                throw new StreamsException(
+                    $"The record of {Partition} at offset {raw.Offset} cannot be read: {error.Message}", error);
             }
 
             context.Drop(DroppedRecords.Unreadable);
@@ -181,7 +199,9 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             var key = record.Key.Array is null ? default : new Maybe<TKey>(_keys.Read(record.Key, record.Headers));
             _isKeyUnreadable = false;
-            var value = record.Value.Array is null ? default : new Maybe<TValue>(_values.Read(record.Value, record.Headers));
+            var value = record.Value.Array is null
+                ? default
+                : new Maybe<TValue>(_values.Read(record.Value, record.Headers));
             decoded = new Record<TKey, TValue>(key, value, record.Timestamp.ToUnixTimeMilliseconds(), headers);
             if (extractTimestamp is not null)
             {
@@ -192,7 +212,8 @@ internal sealed class PartitionQueue<TKey, TValue>(
         }
         catch (Exception e)
         {
-            // Keep the error, so that earlier records of other partitions are processed first. It is handled when this record's turn comes.
+            // Keep the error, so that earlier records of other partitions are processed first. It is handled when this
+            // record's turn comes.
             return new Decoded(new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []), e, null);
         }
 

@@ -3,7 +3,9 @@ namespace Milena.Streams;
 /// <summary>The kind of time that drives a scheduled action.</summary>
 public enum PunctuationTime
 {
-    /// <summary>Stream time: the timestamps of the task's records. It does not advance while no records arrive.</summary>
+    /// <summary>
+    /// Stream time: the timestamps of the task's records. It does not advance while no records arrive.
+    /// </summary>
     Stream,
 
     /// <summary>Wall-clock time.</summary>
@@ -16,9 +18,15 @@ internal sealed class Punctuations(TimeProvider time)
     private readonly List<Entry> _entries = [];
 
     /// <param name="start">
-    /// The time from which the intervals are counted. Null for one interval from now (clock time) or for 1970 (stream time).
+    /// The time from which the intervals are counted. Null for one interval from now (clock time) or for 1970 (stream
+    /// time).
     /// </param>
-    public IDisposable Add(TimeSpan interval, PunctuationTime by, long streamTimeMs, Action<DateTimeOffset> action, DateTimeOffset? start = null)
+    public IDisposable Add(
+        TimeSpan interval,
+        PunctuationTime by,
+        long streamTimeMs,
+        Action<DateTimeOffset> action,
+        DateTimeOffset? start = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(interval, TimeSpan.FromMilliseconds(1));
         var intervalMs = (long)interval.TotalMilliseconds;
@@ -31,7 +39,11 @@ internal sealed class Punctuations(TimeProvider time)
             nextMs = SkipMissedIntervals(nextMs, intervalMs, nowMs);
         }
 
-        var entry = new Entry(by, intervalMs, action, _entries) { NextMs = nextMs, AwaitsStart = nextMs - nowMs > intervalMs };
+        var entry = new Entry(by, intervalMs, action, _entries)
+        {
+            NextMs = nextMs,
+            AwaitsStart = nextMs - nowMs > intervalMs,
+        };
         _entries.Add(entry);
         return entry;
     }
@@ -58,7 +70,8 @@ internal sealed class Punctuations(TimeProvider time)
     private bool RunDueActions(PunctuationTime by, long nowMs)
     {
         var hasCalled = false;
-        foreach (var entry in _entries.Where(entry => entry.By == by && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))
+        foreach (var entry in _entries.Where(
+            entry => entry.By == by && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))
         {
             // The clock was set back. Move the next call back too, so that the action does not pause for that long.
             entry.NextMs = nowMs + ((entry.NextMs - nowMs - 1) % entry.IntervalMs) + 1;
@@ -85,7 +98,8 @@ internal sealed class Punctuations(TimeProvider time)
         return hasCalled;
     }
 
-    private sealed class Entry(PunctuationTime by, long intervalMs, Action<DateTimeOffset> action, List<Entry> schedule) : IDisposable
+    private sealed class Entry(
+        PunctuationTime by, long intervalMs, Action<DateTimeOffset> action, List<Entry> schedule) : IDisposable
     {
         public PunctuationTime By => by;
 

@@ -4,11 +4,13 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// The service calls that the steps of one task have started. The task continues meanwhile, and handles their results between two records.
+/// The service calls that the steps of one task have started. The task continues meanwhile, and handles their results
+/// between two records.
 /// </summary>
 /// <remarks>
-/// A task that has reached the limit of a step takes no records until a call has ended: <see cref="StreamTask.Process"/> returns false, and
-/// <see cref="Ended"/> says when to call it again. Only the task's thread uses this class, except for <see cref="End"/>.
+/// A task that has reached the limit of a step takes no records until a call has ended:
+/// <see cref="StreamTask.Process"/> returns false, and <see cref="Ended"/> says when to call it again. Only the task's
+/// thread uses this class, except for <see cref="End"/>.
 /// </remarks>
 internal sealed class ServiceCalls
 {
@@ -25,11 +27,15 @@ internal sealed class ServiceCalls
     /// <summary>Whether a step can take no more records.</summary>
     public bool AreTooMany => _fullSteps.Count > 0;
 
-    /// <summary>Whether the result of any call is still to come, also of one that a scheduled action or a held update has caused.</summary>
+    /// <summary>
+    /// Whether the result of any call is still to come, also of one that a scheduled action or a held update has
+    /// caused.
+    /// </summary>
     public bool AreUnfinished => _unfinishedCount > 0;
 
     /// <summary>
-    /// Whether a call is unfinished that would not be made again if the task wrote its stores now, and later continued at the call's record.
+    /// Whether a call is unfinished that would not be made again if the task wrote its stores now, and later continued
+    /// at the call's record.
     /// </summary>
     public bool AreUnrepeatable => _unrepeatableCount > 0;
 
@@ -54,7 +60,10 @@ internal sealed class ServiceCalls
         }
     }
 
-    /// <summary>Keeps the current record from being committed until <see cref="RunContinuations"/> has handled the result of its call.</summary>
+    /// <summary>
+    /// Keeps the current record from being committed until <see cref="RunContinuations"/> has handled the result of its
+    /// call.
+    /// </summary>
     /// <param name="isBehindState">Whether a step with a store comes before the call.</param>
     public Call Hold(TaskContext context, bool isBehindState)
     {
@@ -119,7 +128,9 @@ internal sealed class ServiceCalls
         Ended?.Invoke();
     }
 
-    /// <summary>Runs the continuations of all finished calls. An error in one is handled like a processing error of its record.</summary>
+    /// <summary>
+    /// Runs the continuations of all finished calls. An error in one is handled like a processing error of its record.
+    /// </summary>
     /// <returns>Whether there were any.</returns>
     public bool RunContinuations(TaskContext context)
     {
@@ -200,7 +211,8 @@ internal sealed class ServiceCalls
 
     /// <summary>A call for one record.</summary>
     /// <param name="origin">The task's current record when the call began; null within a scheduled action.</param>
-    public sealed class Call(ConsumedRecord<byte[], byte[]>? origin, (TopicPartition Partition, long Offset)? source, long recordTimeMs)
+    public sealed class Call(
+        ConsumedRecord<byte[], byte[]>? origin, (TopicPartition Partition, long Offset)? source, long recordTimeMs)
     {
         public ConsumedRecord<byte[], byte[]>? Origin => origin;
 

@@ -4,7 +4,9 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Runs one part of a topology for one partition number. Not thread-safe.</summary>
-/// <remarks>It does no I/O of its own: records are brought to it, and what it writes goes to its <see cref="IOutput"/>.</remarks>
+/// <remarks>
+/// It does no I/O of its own: records are brought to it, and what it writes goes to its <see cref="IOutput"/>.
+/// </remarks>
 internal sealed class StreamTask
 {
     private readonly Dictionary<TopicPartition, PartitionQueue> _queues = [];
@@ -26,7 +28,8 @@ internal sealed class StreamTask
     private long _limitMs = -1;
 
     /// <param name="definitions">The steps of one part.</param>
-    public StreamTask(Topology topology, IEnumerable<NodeDefinition> definitions, TaskContext context, ErrorHandling errors)
+    public StreamTask(
+        Topology topology, IEnumerable<NodeDefinition> definitions, TaskContext context, ErrorHandling errors)
     {
         Context = context;
         _errors = errors;
@@ -57,7 +60,8 @@ internal sealed class StreamTask
         }
 
         _flushesAtOnce = !context.HoldsUpdates && _nodes.Exists(node => node.HoldsChanges);
-        _sources = nodes.Where(node => node.Key is SourceDefinition).ToDictionary(node => (SourceDefinition)node.Key, node => node.Value);
+        _sources = nodes.Where(node => node.Key is SourceDefinition)
+            .ToDictionary(node => (SourceDefinition)node.Key, node => node.Value);
     }
 
     public TaskId Id => Context.Id;
@@ -72,7 +76,9 @@ internal sealed class StreamTask
     /// <summary>The records that wait, by partition.</summary>
     public ReadOnlySpan<PartitionQueue> Queues => _queueArray;
 
-    /// <summary>Whether a store has buffered more changes than it may, so that they must be written before the next commit.</summary>
+    /// <summary>
+    /// Whether a store has buffered more changes than it may, so that they must be written before the next commit.
+    /// </summary>
     public bool NeedsFlush
     {
         get
@@ -93,8 +99,8 @@ internal sealed class StreamTask
     public bool HasChanges => _changelogs.Exists(changelog => changelog.HasChanges);
 
     /// <summary>
-    /// The offsets to commit, with the task's times, for each partition with a processed record. An offset never passes a record that
-    /// waits for a service call.
+    /// The offsets to commit, with the task's times, for each partition with a processed record. An offset never passes
+    /// a record that waits for a service call.
     /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Positions => _queues.Values
         .Where(queue => queue.DoneOffset is not null)
@@ -113,7 +119,8 @@ internal sealed class StreamTask
     /// <summary>Adds an input partition to the task.</summary>
     public void AddPartition(TopicPartition partition)
     {
-        var source = FindSource(partition.Topic) ?? throw new StreamsException($"No source of task {Id} reads the topic {partition.Topic}.");
+        var source = FindSource(partition.Topic)
+            ?? throw new StreamsException($"No source of task {Id} reads the topic {partition.Topic}.");
         if (!_queues.ContainsKey(partition))
         {
             _queues.Add(partition, source.CreateQueue(_sources[source], partition, Context, _errors));
@@ -143,12 +150,17 @@ internal sealed class StreamTask
         }
     }
 
-    /// <summary>Handles the results of finished service calls. May also be called while the task waits for records.</summary>
+    /// <summary>
+    /// Handles the results of finished service calls. May also be called while the task waits for records.
+    /// </summary>
     /// <returns>Whether there were any.</returns>
     public bool CompleteCalls() => Context.Calls.RunContinuations(Context);
 
     /// <summary>Handles the results of finished service calls, and processes the earliest waiting record.</summary>
-    /// <returns>False when there is nothing to do, or too many calls run. <see cref="ServiceCalls.Ended"/> says when one has ended.</returns>
+    /// <returns>
+    /// False when there is nothing to do, or too many calls run. <see cref="ServiceCalls.Ended"/> says when one has
+    /// ended.
+    /// </returns>
     public bool Process()
     {
         var hasCompletedCalls = CompleteCalls();
@@ -184,7 +196,10 @@ internal sealed class StreamTask
         return next;
     }
 
-    /// <summary>Does what is due without a record: closes windows whose slowest source has moved on, and calls scheduled actions.</summary>
+    /// <summary>
+    /// Does what is due without a record: closes windows whose slowest source has moved on, and calls scheduled
+    /// actions.
+    /// </summary>
     /// <returns>Whether a scheduled action was called.</returns>
     public bool Punctuate()
     {
@@ -195,7 +210,10 @@ internal sealed class StreamTask
         return hasRetried || hasPunctuated;
     }
 
-    /// <summary>Takes back what a failed <see cref="Process"/> or <see cref="Punctuate"/> has logged. The task may then only be committed.</summary>
+    /// <summary>
+    /// Takes back what a failed <see cref="Process"/> or <see cref="Punctuate"/> has logged. The task may then only be
+    /// committed.
+    /// </summary>
     /// <remarks>
     /// The task's times are not rolled back: the failed record is processed next, and would advance them again. Closed
     /// windows count as emitted only after all of them were emitted.
@@ -211,7 +229,10 @@ internal sealed class StreamTask
         return Context.CallRetries.RunDueActions(Context.StreamTimeMs);
     }
 
-    /// <summary>Forwards the updates that tables have held back. The output must be written before <see cref="WriteStores"/> is called.</summary>
+    /// <summary>
+    /// Forwards the updates that tables have held back. The output must be written before <see cref="WriteStores"/> is
+    /// called.
+    /// </summary>
     /// <returns>Whether there were any.</returns>
     public bool EmitHeldUpdates()
     {
@@ -228,7 +249,9 @@ internal sealed class StreamTask
     /// <summary>Writes the changes of its stores that wait.</summary>
     public void WriteStores() => _changelogs.ForEach(changelog => changelog.Flush());
 
-    /// <param name="keep">Called before the stores are closed, unless they have changes that were not written before this call.</param>
+    /// <param name="keep">
+    /// Called before the stores are closed, unless they have changes that were not written before this call.
+    /// </param>
     public void Close(Action? keep = null)
     {
         var writtenBeforeClose = _changelogs.Sum(changelog => changelog.Written);
@@ -283,7 +306,8 @@ internal sealed class StreamTask
             return new CommittedOffset(pendingOffset, TaskTimes.Write(Context, partitionTimeMs));
         }
 
-        return new CommittedOffset(queue.DoneOffset!.Value, TaskTimes.Write(Context, queue.DoneTimeMs), queue.DoneEpoch);
+        return new CommittedOffset(
+            queue.DoneOffset!.Value, TaskTimes.Write(Context, queue.DoneTimeMs), queue.DoneEpoch);
     }
 
     /// <returns>Whether any step has forwarded an update.</returns>
@@ -299,8 +323,8 @@ internal sealed class StreamTask
     }
 
     /// <summary>
-    /// Each step closes windows by the new watermark, but judges lateness by the old one. So the results that one step releases
-    /// are not late in the next.
+    /// Each step closes windows by the new watermark, but judges lateness by the old one. So the results that one step
+    /// releases are not late in the next.
     /// </summary>
     private void AdvanceWatermarks()
     {
@@ -319,12 +343,13 @@ internal sealed class StreamTask
         if (timedQueue is not null && nextMs > _limitMs)
         {
             _limitMs = nextMs;
-            // Use a placeholder as the current record, so that a failing result can be skipped as if a record had closed its window. Its dead
-            // letter has no key or value.
+            // Use a placeholder as the current record, so that a failing result can be skipped as if a record had
+            // closed its window. Its dead letter has no key or value.
             var partition = timedQueue.Partition;
             var offset = timedQueue.DoneOffset ?? 0;
             var time = DateTimeOffset.FromUnixTimeMilliseconds(_limitMs);
-            var placeholder = new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
+            var placeholder =
+                new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
             Context.CurrentRecord = placeholder;
             Context.Source = null;
             Context.RecordTimeMs = _limitMs;
@@ -367,7 +392,9 @@ internal sealed class StreamTask
         }
     }
 
-    private long GetProcessedEndOffset(PartitionQueue queue) => Context.Calls.GetFirstPendingOffset(queue.Partition) ?? queue.DoneOffset ?? 0;
+    private long GetProcessedEndOffset(PartitionQueue queue) =>
+        Context.Calls.GetFirstPendingOffset(queue.Partition) ?? queue.DoneOffset ?? 0;
 
-    private SourceDefinition? FindSource(string topic) => _sources.Keys.FirstOrDefault(source => source.Reads(topic, _names));
+    private SourceDefinition? FindSource(string topic) =>
+        _sources.Keys.FirstOrDefault(source => source.Reads(topic, _names));
 }

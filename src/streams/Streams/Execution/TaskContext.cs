@@ -11,7 +11,12 @@ internal readonly record struct TaskId(int Subtopology, int Partition)
 
 /// <summary>What the steps of one task share.</summary>
 internal sealed class TaskContext(
-    string applicationId, TaskId id, IOutput output, TimeProvider time, IReadOnlyDictionary<string, IStateStore> globalStores, DroppedRecords dropped)
+    string applicationId,
+    TaskId id,
+    IOutput output,
+    TimeProvider time,
+    IReadOnlyDictionary<string, IStateStore> globalStores,
+    DroppedRecords dropped)
 {
     private static readonly AsyncLocal<TaskContext?> Ambient = new();
 
@@ -19,7 +24,9 @@ internal sealed class TaskContext(
     private ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>? _borrowedRecord;
     private ConsumedRecord<byte[], byte[]>? _currentRecord;
 
-    /// <summary>The task whose turn it is on the calling thread of an application, for steps that are plain functions.</summary>
+    /// <summary>
+    /// The task whose turn it is on the calling thread of an application, for steps that are plain functions.
+    /// </summary>
     public static TaskContext? Current
     {
         get => Ambient.Value;
@@ -46,7 +53,9 @@ internal sealed class TaskContext(
     /// <summary>Whether tables hold back updates until a commit, and then emit only the last one of each key.</summary>
     public bool HoldsUpdates { get; init; }
 
-    /// <summary>Whether records may be read again although the changes that they have made to the stores were logged.</summary>
+    /// <summary>
+    /// Whether records may be read again although the changes that they have made to the stores were logged.
+    /// </summary>
     public bool IsAtLeastOnce { get; init; }
 
     /// <summary>Whether the changes that one record makes to the changelogs can be taken back.</summary>
@@ -56,7 +65,10 @@ internal sealed class TaskContext(
 
     public ServiceCalls Calls { get; } = new();
 
-    /// <summary>The retries of failed service calls. Unlike <see cref="Punctuations"/>, they also run during a commit or a pause.</summary>
+    /// <summary>
+    /// The retries of failed service calls. Unlike <see cref="Punctuations"/>, they also run during a commit or a
+    /// pause.
+    /// </summary>
     public Punctuations CallRetries { get; } = new(time);
 
     public IEnumerable<IStateStore> Stores => _stores.Values;
@@ -67,7 +79,9 @@ internal sealed class TaskContext(
     /// <summary>Whether a step of a table computes with the value that the current record replaces.</summary>
     public bool IsOnOldValue { get; set; }
 
-    /// <summary>The record that the task works on, as it was read, with bytes of its own; null within a punctuation.</summary>
+    /// <summary>
+    /// The record that the task works on, as it was read, with bytes of its own; null within a punctuation.
+    /// </summary>
     public ConsumedRecord<byte[], byte[]>? CurrentRecord
     {
         get
@@ -90,12 +104,14 @@ internal sealed class TaskContext(
     public long StreamTimeMs { get; set; } = -1;
 
     /// <summary>
-    /// For each store, the time up to which closed windows were emitted. It is committed with the offsets, so that a task that moves
-    /// emits no window twice.
+    /// For each store, the time up to which closed windows were emitted. It is committed with the offsets, so that a
+    /// task that moves emits no window twice.
     /// </summary>
     public Dictionary<string, long> EmittedUntilMs { get; } = [];
 
-    /// <summary>The latest times that steps have seen, each of its own records. They are kept with the offsets too.</summary>
+    /// <summary>
+    /// The latest times that steps have seen, each of its own records. They are kept with the offsets too.
+    /// </summary>
     public StepTimes StepTimes { get; } = new();
 
     public Watermarks Watermarks { get; init; } = new([]);
@@ -104,15 +120,17 @@ internal sealed class TaskContext(
     public ErrorHandling Errors { get; set; } = ErrorHandling.Fails;
 
     /// <summary>
-    /// Skips work that has failed, if the error handler allows it. Steps call it for buffered records, so that the current record, which did not
-    /// cause the error, continues.
+    /// Skips work that has failed, if the error handler allows it. Steps call it for buffered records, so that the
+    /// current record, which did not cause the error, continues.
     /// </summary>
     /// <exception cref="StreamsException">The task has to stop.</exception>
     public void SkipOrThrow(Exception error)
     {
         if (CurrentRecord is null || !Errors.SkipUnprocessed(new FailedRecord(CurrentRecord, error)))
         {
-            throw new StreamsException($"The record of {Source?.Partition} at offset {Source?.Offset} cannot be processed: {error.Message}", error)
+            throw new StreamsException(
+                $"The record of {Source?.Partition} at offset {Source?.Offset} cannot be processed: {error.Message}",
+                error)
             {
                 IsCausedByRecord = CurrentRecord is not null && ErrorClassifier.IsCausedByRecord(error),
             };
@@ -121,8 +139,11 @@ internal sealed class TaskContext(
         Drop("processing it failed");
     }
 
-    /// <summary>Sets <see cref="CurrentRecord"/> without a copy, which only failures and calls of services need.</summary>
-    public void SetBorrowedRecord(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) => _borrowedRecord = record;
+    /// <summary>
+    /// Sets <see cref="CurrentRecord"/> without a copy, which only failures and calls of services need.
+    /// </summary>
+    public void SetBorrowedRecord(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) =>
+        _borrowedRecord = record;
 
     /// <summary>Copies the current record out of the consumer's shared buffer.</summary>
     public void CopyBorrowed()
@@ -144,7 +165,9 @@ internal sealed class TaskContext(
         (_stores.GetValueOrDefault(name) ?? globalStores.GetValueOrDefault(name)) switch
         {
             T store => store,
-            null => throw new StreamsException($"There is no state store '{name}' here. Name it where the processor that uses it is added."),
-            var other => throw new StreamsException($"The state store '{name}' is a {other.GetType().Name} and no {typeof(T).Name}."),
+            null => throw new StreamsException(
+                $"There is no state store '{name}' here. Name it where the processor that uses it is added."),
+            var other => throw new StreamsException(
+                $"The state store '{name}' is a {other.GetType().Name} and no {typeof(T).Name}."),
         };
 }

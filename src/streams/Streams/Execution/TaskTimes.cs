@@ -4,8 +4,8 @@ using System.Text;
 namespace Milena.Streams;
 
 /// <summary>
-/// Encodes a task's times in the metadata of its committed offsets. A task that moves resumes with them: no window closes twice, and
-/// late records stay late.
+/// Encodes a task's times in the metadata of its committed offsets. A task that moves resumes with them: no window
+/// closes twice, and late records stay late.
 /// </summary>
 /// <remarks>
 /// The metadata is a list of <c>name=milliseconds</c> entries, separated by spaces:
@@ -26,7 +26,9 @@ internal static class TaskTimes
     private const string ClosedSuffix = ":closed";
     private const string SentSuffix = ":sent";
 
-    /// <summary>By default, brokers accept 4096 bytes of metadata, and reject the whole offset if there is more.</summary>
+    /// <summary>
+    /// By default, brokers accept 4096 bytes of metadata, and reject the whole offset if there is more.
+    /// </summary>
     private const int MaxLength = 4000;
 
     /// <param name="partitionTimeMs">The latest time of the partition whose offset it is.</param>
@@ -38,7 +40,8 @@ internal static class TaskTimes
             text.Append(' ').Append(FormatEntry(PartitionTime, partitionTimeMs));
         }
 
-        var steps = context.StepTimes.GetTimesOtherThan(context.StreamTimeMs).Select(step => FormatEntry(step.Key + StepSuffix, step.Value));
+        var steps = context.StepTimes.GetTimesOtherThan(context.StreamTimeMs)
+            .Select(step => FormatEntry(step.Key + StepSuffix, step.Value));
         var stores = context.EmittedUntilMs.Select(store => FormatEntry(store.Key + ClosedSuffix, store.Value));
         var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
         foreach (var entry in steps.Concat(stores).Concat(writers))
@@ -77,7 +80,8 @@ internal static class TaskTimes
             else if (name.EndsWith(ClosedSuffix, StringComparison.Ordinal))
             {
                 var store = name[..^ClosedSuffix.Length];
-                context.EmittedUntilMs[store] = Math.Max(context.EmittedUntilMs.GetValueOrDefault(store, long.MinValue), time);
+                context.EmittedUntilMs[store] = Math.Max(
+                    context.EmittedUntilMs.GetValueOrDefault(store, long.MinValue), time);
             }
             else if (name.EndsWith(SentSuffix, StringComparison.Ordinal))
             {
@@ -101,7 +105,8 @@ internal static class TaskTimes
     }
 
     private static IEnumerable<string> FormatWriterTimes(Watermark watermark) =>
-        watermark.Ahead.Select(writer => FormatEntry($"{watermark.Topic.Number}.{writer.Key}{SentSuffix}", writer.Value));
+        watermark.Ahead.Select(
+            writer => FormatEntry($"{watermark.Topic.Number}.{writer.Key}{SentSuffix}", writer.Value));
 
     private static void RestoreWriterTime(string topicAndWriter, long timeMs, Watermarks watermarks)
     {
@@ -121,12 +126,18 @@ internal static class TaskTimes
         foreach (var part in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             var separator = part.IndexOf('=', StringComparison.Ordinal);
-            if (separator >= 0 && long.TryParse(part.AsSpan(separator + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var time))
+            if (separator >= 0
+                && long.TryParse(
+                    part.AsSpan(separator + 1),
+                    NumberStyles.AllowLeadingSign,
+                    CultureInfo.InvariantCulture,
+                    out var time))
             {
                 yield return (part[..separator], time);
             }
         }
     }
 
-    private static string FormatEntry(string name, long time) => string.Create(CultureInfo.InvariantCulture, $"{name}={time}");
+    private static string FormatEntry(string name, long time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{name}={time}");
 }

@@ -14,15 +14,15 @@ internal sealed record HeldBack(long DoneOffset, long LatestMs);
 
 /// <summary>The time that the slowest writer of one partition of a <see cref="TimedTopic"/> has reached.</summary>
 /// <remarks>
-/// Each record reports the time of its writer. For writers that send no records, because they have no input or nothing for this partition,
-/// <see cref="Update"/> reports the time. That method, <see cref="Held"/> and <see cref="AwaitsLookahead"/> are thread-safe;
-/// all else is for the task's thread.
+/// Each record reports the time of its writer. For writers that send no records, because they have no input or nothing
+/// for this partition, <see cref="Update"/> reports the time. That method, <see cref="Held"/> and
+/// <see cref="AwaitsLookahead"/> are thread-safe; all else is for the task's thread.
 /// </remarks>
 internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
 {
     /// <summary>
-    /// Beyond this count, a new report replaces the newest one. The task is then far behind, and the unread records report their
-    /// writers' times anyway.
+    /// Beyond this count, a new report replaces the newest one. The task is then far behind, and the unread records
+    /// report their writers' times anyway.
     /// </summary>
     private const int MaxReports = 64;
 
@@ -38,19 +38,24 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     public TopicPartition Partition => partition;
 
     /// <summary>
-    /// The watermark that the steps use. It never moves back, and does not advance until the first report has shown which writers exist.
+    /// The watermark that the steps use. It never moves back, and does not advance until the first report has shown
+    /// which writers exist.
     /// </summary>
     public long TimeMs { get; private set; } = -1;
 
     /// <summary>
-    /// The time that all writers have reached. It becomes <see cref="TimeMs"/> after the steps have emitted the results that waited for it.
+    /// The time that all writers have reached. It becomes <see cref="TimeMs"/> after the steps have emitted the results
+    /// that waited for it.
     /// </summary>
     public long NextMs { get; private set; } = -1;
 
     /// <summary>Null while the watermark holds nothing back.</summary>
     public HeldBack? Held => _heldBack;
 
-    /// <summary>Whether the times of many unread records are being read. Windows that the task opened meanwhile would all stay in memory.</summary>
+    /// <summary>
+    /// Whether the times of many unread records are being read. Windows that the task opened meanwhile would all stay
+    /// in memory.
+    /// </summary>
     public bool AwaitsLookahead
     {
         get => _awaitsLookahead;
@@ -71,7 +76,8 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     /// <returns>The latest time of its writer.</returns>
     public long Observe(int writer, long timeMs)
     {
-        ref var sentMs = ref CollectionsMarshal.GetValueRefOrAddDefault(_latestRecordMsByWriter, writer, out var isKnown);
+        ref var sentMs =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(_latestRecordMsByWriter, writer, out var isKnown);
         var beforeMs = isKnown ? sentMs : -1;
         sentMs = Math.Max(beforeMs, timeMs);
         if (beforeMs <= NextMs && timeMs > NextMs)
@@ -100,8 +106,8 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     {
         lock (_reports)
         {
-            // Search from the end: an older report may have a higher end offset, if it included a transaction marker that was not
-            // yet recognized as one.
+            // Search from the end: an older report may have a higher end offset, if it included a transaction marker
+            // that was not yet recognized as one.
             var index = _reports.FindLastIndex(report => report.EndOffset <= doneOffset);
             if (index < 0)
             {

@@ -2,9 +2,12 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Holds the windows of one task open for the slowest task that writes to it through a <see cref="TimedTopic"/>.</summary>
+/// <summary>
+/// Holds the windows of one task open for the slowest task that writes to it through a <see cref="TimedTopic"/>.
+/// </summary>
 /// <param name="topics">
-/// The topology's timed topics. Empty if one task runs the whole topology, because that task processes records in timestamp order.
+/// The topology's timed topics. Empty if one task runs the whole topology, because that task processes records in
+/// timestamp order.
 /// </param>
 internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
 {
@@ -13,19 +16,24 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     /// <summary>One watermark for each timed topic that the task reads. Replaced, never changed.</summary>
     public IReadOnlyList<Watermark> All => _all;
 
-    /// <summary>The lowest watermark: steps close no window beyond it. <see cref="long.MaxValue"/> if the task reads no timed topic.</summary>
+    /// <summary>
+    /// The lowest watermark: steps close no window beyond it. <see cref="long.MaxValue"/> if the task reads no timed
+    /// topic.
+    /// </summary>
     public long LimitMs => GetLowestTimeMs(topicNumbers: null);
 
     /// <summary>The latest time of the writer of the current record; -1 where that is not known.</summary>
     public long WriterMs { get; set; } = -1;
 
     /// <summary>
-    /// The time against which the current record is judged late. Its own writer's earlier records count, as in live processing;
-    /// faster writers do not.
+    /// The time against which the current record is judged late. Its own writer's earlier records count, as in live
+    /// processing; faster writers do not.
     /// </summary>
     public long LateLimitMs => Math.Max(LimitMs, WriterMs);
 
-    /// <summary>Whether the task should take no record for now, as <see cref="Watermark.AwaitsLookahead"/> says.</summary>
+    /// <summary>
+    /// Whether the task should take no record for now, as <see cref="Watermark.AwaitsLookahead"/> says.
+    /// </summary>
     public bool AwaitLookahead => Array.Exists(_all, static watermark => watermark.AwaitsLookahead);
 
     /// <returns>The timed topic that the step writes to; null if it writes to another kind of topic.</returns>
@@ -45,7 +53,8 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     }
 
     /// <summary>
-    /// Restores the committed watermarks. Commits of earlier versions have none, so the watermarks then start at the task's stream time.
+    /// Restores the committed watermarks. Commits of earlier versions have none, so the watermarks then start at the
+    /// task's stream time.
     /// </summary>
     public void Open(StepTimes times)
     {
@@ -71,5 +80,6 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     }
 
     /// <summary>The numbers of the topics whose records reach a topic.</summary>
-    public IReadOnlySet<int> GetUpstreamTopicNumbers(TimedTopic topic) => topics.Where(topic.IsFedBy).Select(other => other.Number).ToHashSet();
+    public IReadOnlySet<int> GetUpstreamTopicNumbers(TimedTopic topic) =>
+        topics.Where(topic.IsFedBy).Select(other => other.Number).ToHashSet();
 }

@@ -41,7 +41,8 @@ internal sealed class StreamAggregate<TKey, TValue, TResult>(
 }
 
 /// <summary>Combines the records of a stream for each key, beginning with the first.</summary>
-internal sealed class StreamReduce<TKey, TValue>(StoredView<TKey, TValue> view, string store, Func<TValue, TValue, TValue> combine)
+internal sealed class StreamReduce<TKey, TValue>(
+    StoredView<TKey, TValue> view, string store, Func<TValue, TValue, TValue> combine)
     : TableOperator<TKey, TValue, TKey, TValue>
 {
     private KeyValueStore<TKey, TValue> _store = null!;
@@ -84,7 +85,9 @@ internal sealed class StreamReduce<TKey, TValue>(StoredView<TKey, TValue> view, 
     }
 }
 
-/// <summary>Aggregates a table's entries by group. Subtracts the old value when an entry changes or is deleted.</summary>
+/// <summary>
+/// Aggregates a table's entries by group. Subtracts the old value when an entry changes or is deleted.
+/// </summary>
 internal sealed class TableAggregate<TKey, TValue, TResult>(
     StoredView<TKey, TResult> view, string store, Func<TKey, TValue, Maybe<TResult>, TResult> add,
     Func<TKey, TValue, TResult, TResult> remove) : TableOperator<TKey, Change<TValue>, TKey, TResult>

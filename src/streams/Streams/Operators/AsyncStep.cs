@@ -2,7 +2,10 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Calls a service for each record. Records with equal keys have their calls one after the other, and so keep their order.</summary>
+/// <summary>
+/// Calls a service for each record. Records with equal keys have their calls one after the other, and so keep their
+/// order.
+/// </summary>
 internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls options,
     ISerde<TKey> keys) : Operator<TKey, TValue, TNewKey, TNewValue>
@@ -73,14 +76,16 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     {
         var cancellation = _closing.Token;
         _context.Calls.Begin();
-        // Run the whole call on the thread pool, even the part before its first await, so that it cannot block the task's other records.
+        // Run the whole call on the thread pool, even the part before its first await, so that it cannot block the
+        // task's other records.
         Task.Run(() => CallWithTimeoutAsync(entry.Record, cancellation), CancellationToken.None)
             .ContinueWith(
                 ended => _context.Calls.End(entry.Call, () => HandleCallResult(entry, ended)), CancellationToken.None,
                 TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
-    private async Task<Record<TNewKey, TNewValue>> CallWithTimeoutAsync(Record<TKey, TValue> record, CancellationToken closing)
+    private async Task<Record<TNewKey, TNewValue>> CallWithTimeoutAsync(
+        Record<TKey, TValue> record, CancellationToken closing)
     {
         if (options.Timeout is not { } timeout)
         {
@@ -94,7 +99,8 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
             // Stop waiting at the timeout even if the call ignores its token. Such a call keeps running.
             return await call(record, cancellation.Token).WaitAsync(cancellation.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException e) when (!closing.IsCancellationRequested && cancellation.IsCancellationRequested)
+        catch (OperationCanceledException e)
+            when (!closing.IsCancellationRequested && cancellation.IsCancellationRequested)
         {
             throw new TimeoutException($"The call took longer than {timeout}.", e);
         }

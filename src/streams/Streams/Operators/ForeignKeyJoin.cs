@@ -6,7 +6,8 @@ namespace Milena.Streams;
 
 /// <summary>The formats that both sides of a foreign-key join use.</summary>
 /// <param name="Topic">The subscription topic. Serdes that use schemas derive their subject names from it.</param>
-internal sealed record ForeignKeySerdes<TKey, TValue, TOtherKey>(ISerde<TKey> Keys, ISerde<TValue> Values, ISerde<TOtherKey> OtherKeys, string Topic)
+internal sealed record ForeignKeySerdes<TKey, TValue, TOtherKey>(
+    ISerde<TKey> Keys, ISerde<TValue> Values, ISerde<TOtherKey> OtherKeys, string Topic)
 {
     public SerdeBytes<TKey> CreateKeys() => new(Keys, Topic + "-pk", isKey: true);
 
@@ -15,8 +16,12 @@ internal sealed record ForeignKeySerdes<TKey, TValue, TOtherKey>(ISerde<TKey> Ke
     public SerdeBytes<TOtherKey> CreateOtherKeys() => new(OtherKeys, Topic + "-fk", isKey: true);
 }
 
-/// <summary>Subscribes an entry to its foreign key at the other table, and unsubscribes it from its previous foreign key.</summary>
-/// <param name="senders">The instances of this step by task, so that the join's last step can find the one in its task.</param>
+/// <summary>
+/// Subscribes an entry to its foreign key at the other table, and unsubscribes it from its previous foreign key.
+/// </summary>
+/// <param name="senders">
+/// The instances of this step by task, so that the join's last step can find the one in its task.
+/// </param>
 internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
     Func<TKey, TValue, TOtherKey?> foreignKey, ForeignKeySerdes<TKey, TValue, TOtherKey> serdes, bool isLeft,
     ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>> senders)
@@ -84,7 +89,8 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         }
     }
 
-    private void SendSubscription<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash)
+    private void SendSubscription<T>(
+        in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash)
     {
         var subscription = new ForeignKeySubscription<TKey>(hash, kind, record.Key, _context.Id.Partition);
         var value = new Maybe<ForeignKeySubscription<TKey>>(subscription);
@@ -123,7 +129,8 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
 {
     private KeyValueStore<byte[], ForeignKeySubscription<TKey>> _store = null!;
 
-    public void Open(TaskContext context) => _store = context.Store<KeyValueStore<byte[], ForeignKeySubscription<TKey>>>(store);
+    public void Open(TaskContext context) =>
+        _store = context.Store<KeyValueStore<byte[], ForeignKeySubscription<TKey>>>(store);
 
     public void Put(TOtherKey otherKey, in ForeignKeySubscription<TKey> subscription, long timestampMs)
     {
@@ -136,7 +143,8 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
     public IEnumerable<ForeignKeySubscription<TKey>> FindSubscriptions(TOtherKey otherKey)
     {
         var prefix = CreateKeyPrefix(otherKey);
-        return ((IReadOnlyKeyValueStore<byte[], ForeignKeySubscription<TKey>>)_store).Range(prefix, GetPrefixUpperBound(prefix))
+        return ((IReadOnlyKeyValueStore<byte[], ForeignKeySubscription<TKey>>)_store)
+            .Range(prefix, GetPrefixUpperBound(prefix))
             .Where(entry => entry.Key.AsSpan().StartsWith(prefix)).Select(entry => entry.Value);
     }
 
@@ -150,7 +158,8 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
     }
 
     /// <summary>
-    /// The first key after all keys with this prefix. It always exists, because the prefix starts with a length of at most 0x7fffffff.
+    /// The first key after all keys with this prefix. It always exists, because the prefix starts with a length of at
+    /// most 0x7fffffff.
     /// </summary>
     private static byte[] GetPrefixUpperBound(byte[] prefix)
     {
@@ -243,14 +252,17 @@ internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey
         {
             var result = new SubscriptionResponse<TOther>(subscription.Hash, record.Value.New, subscription.Partition);
             Forward(new Record<TKey, SubscriptionResponse<TOther>>(
-                Maybe.Of(subscription.Key), new Maybe<SubscriptionResponse<TOther>>(result), record.TimestampMs, record.Headers));
+                Maybe.Of(subscription.Key),
+                new Maybe<SubscriptionResponse<TOther>>(result),
+                record.TimestampMs,
+                record.Headers));
         }
     }
 }
 
 /// <summary>
-/// Joins an entry with the response to its subscription. Drops the response if the entry has changed meanwhile, because the response
-/// for the new value counts.
+/// Joins an entry with the response to its subscription. Drops the response if the entry has changed meanwhile, because
+/// the response for the new value counts.
 /// </summary>
 /// <param name="tryResubscribe">Makes the entry subscribe again. False if no response will come.</param>
 internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(

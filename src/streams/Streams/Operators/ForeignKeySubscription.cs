@@ -22,15 +22,21 @@ internal enum SubscriptionKind : byte
 
 /// <summary>The message that an entry sends to the table that its foreign key refers to.</summary>
 /// <param name="Hash">
-/// The hash of the entry's value; null if it was deleted. The response repeats it, so that responses for outdated values are detected.
+/// The hash of the entry's value; null if it was deleted. The response repeats it, so that responses for outdated
+/// values are detected.
 /// </param>
 /// <param name="Key">The entry's own key.</param>
-/// <param name="Partition">The entry's partition, to which the response goes; null in the old version of the format.</param>
-internal readonly record struct ForeignKeySubscription<TKey>(UInt128? Hash, SubscriptionKind Kind, TKey Key, int? Partition);
+/// <param name="Partition">
+/// The entry's partition, to which the response goes; null in the old version of the format.
+/// </param>
+internal readonly record struct ForeignKeySubscription<TKey>(
+    UInt128? Hash, SubscriptionKind Kind, TKey Key, int? Partition);
 
 /// <summary>What the other table has for an entry.</summary>
 /// <param name="Hash">As in the <see cref="ForeignKeySubscription{TKey}"/>.</param>
-/// <param name="Partition">As in the <see cref="ForeignKeySubscription{TKey}"/>. It routes the response, and is not serialized.</param>
+/// <param name="Partition">
+/// As in the <see cref="ForeignKeySubscription{TKey}"/>. It routes the response, and is not serialized.
+/// </param>
 internal readonly record struct SubscriptionResponse<TValue>(UInt128? Hash, Maybe<TValue> Value, int? Partition);
 
 /// <summary>The parts that subscriptions and their responses share, in the formats of Kafka Streams.</summary>
@@ -60,7 +66,8 @@ internal static class SubscriptionFormat
         var version = (byte)(bytes[0] & ~NoHashFlag);
         if (version > latest)
         {
-            throw new FormatException($"A message of a foreign-key join has version {version}, and {latest} is the latest that is known here.");
+            throw new FormatException(
+                $"A message of a foreign-key join has version {version}, and {latest} is the latest that is known here.");
         }
 
         return version;
@@ -129,7 +136,8 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
 /// </code>
 /// </remarks>
 /// <param name="topic">The topic from which serdes that use schemas derive their subject names.</param>
-internal sealed class SubscriptionResponseSerde<TValue>(ISerde<TValue> values, string topic) : ISerde<SubscriptionResponse<TValue>>
+internal sealed class SubscriptionResponseSerde<TValue>(ISerde<TValue> values, string topic)
+    : ISerde<SubscriptionResponse<TValue>>
 {
     private readonly SerdeBytes<TValue> _values = new(values, topic, isKey: false);
 

@@ -4,8 +4,8 @@ using System.Numerics;
 namespace Milena.Streams;
 
 /// <summary>
-/// The 128-bit hash of values in foreign-key joins: MurmurHash3 (x64) with the seed of Kafka Streams, so that stores written by
-/// Kafka Streams still work.
+/// The 128-bit hash of values in foreign-key joins: MurmurHash3 (x64) with the seed of Kafka Streams, so that stores
+/// written by Kafka Streams still work.
 /// </summary>
 internal static class Murmur3
 {

@@ -5,17 +5,23 @@ internal abstract class Node
 {
     public string Name { get; set; } = "";
 
-    /// <summary>Whether an earlier step of the task has a store, so that the same input may not bring this step the same records again.</summary>
+    /// <summary>
+    /// Whether an earlier step of the task has a store, so that the same input may not bring this step the same records
+    /// again.
+    /// </summary>
     public bool IsBehindState { get; set; }
 
     /// <summary>Whether it calls a service, and forwards the result after its record has been processed.</summary>
     public virtual bool MakesCalls => false;
 
-    /// <summary>Whether it holds changes back until <see cref="Flush"/>, even in a task whose tables emit each update at once.</summary>
+    /// <summary>
+    /// Whether it holds changes back until <see cref="Flush"/>, even in a task whose tables emit each update at once.
+    /// </summary>
     public virtual bool HoldsChanges => false;
 
     /// <summary>Makes this step forward its records to <paramref name="child"/>.</summary>
-    public virtual void Attach(Node child) => throw new StreamsException($"{Name} ends a topology: {child.Name} cannot follow it.");
+    public virtual void Attach(Node child) =>
+        throw new StreamsException($"{Name} ends a topology: {child.Name} cannot follow it.");
 
     public virtual void Open(TaskContext context)
     {

@@ -3,7 +3,9 @@ namespace Milena.Streams;
 /// <summary>What an aggregate over sessions does with its records.</summary>
 /// <param name="Store">The name of its store.</param>
 /// <param name="Initial">The initial aggregate of a session. If it has no value, the first record provides it.</param>
-/// <param name="Merge">Gets the aggregate so far, and the aggregate of an existing session that becomes part of the new one.</param>
+/// <param name="Merge">
+/// Gets the aggregate so far, and the aggregate of an existing session that becomes part of the new one.
+/// </param>
 internal sealed record SessionAggregation<TKey, TValue, TResult>(
     SessionView<TKey, TResult> View,
     string Store,
@@ -13,7 +15,8 @@ internal sealed record SessionAggregation<TKey, TValue, TResult>(
     Func<TKey, Maybe<TResult>, TResult, TResult> Merge);
 
 /// <summary>Aggregates a stream by key and session. A record that bridges two sessions merges them.</summary>
-internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation<TKey, TValue, TResult> aggregation, SessionWindows windows)
+internal sealed class SessionAggregate<TKey, TValue, TResult>(
+    SessionAggregation<TKey, TValue, TResult> aggregation, SessionWindows windows)
     : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
 {
     private readonly long _gapMs = Milliseconds.Of(windows.InactivityGap);
@@ -76,7 +79,9 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         _store.SetExpiryLimit(limitMs);
     }
 
-    /// <summary>A record's session spans the record and all sessions within the gap of it, and replaces those (KIP-94).</summary>
+    /// <summary>
+    /// A record's session spans the record and all sessions within the gap of it, and replaces those (KIP-94).
+    /// </summary>
     private void AddToSession(in Record<TKey, TValue> record, long closedUntilMs)
     {
         var key = record.Key;
@@ -96,7 +101,8 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
             return;
         }
 
-        // The application's functions run before the store changes, so that a record that they fail on leaves all sessions as they are.
+        // The application's functions run before the store changes, so that a record that they fail on leaves all
+        // sessions as they are.
         var merged = aggregation.Initial();
         foreach (var (_, value) in neighbours)
         {
@@ -124,7 +130,8 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         EmitUpdate(record, session, result, default);
     }
 
-    private void EmitUpdate(in Record<TKey, TValue> record, Window window, in Maybe<TResult> value, in Maybe<TResult> old)
+    private void EmitUpdate(
+        in Record<TKey, TValue> record, Window window, in Maybe<TResult> value, in Maybe<TResult> old)
     {
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
@@ -134,10 +141,15 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
     }
 
     private void ForwardChange(
-        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old)
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        in Windowed<TKey> key,
+        in Maybe<TResult> value,
+        in Maybe<TResult> old)
     {
         var change = new Maybe<Change<TResult>>(new Change<TResult>(value, old));
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), change, key.Window.EndMs, headers));
+        Forward(
+            new Record<Windowed<TKey>, Change<TResult>>(
+                new Maybe<Windowed<TKey>>(key), change, key.Window.EndMs, headers));
     }
 }
 
@@ -160,6 +172,7 @@ internal sealed class SessionView<TKey, TValue>(string store) : TableView<Window
 
         public override void Open(TaskContext context) => _store = context.Store<SessionStore<TKey, TValue>>(store);
 
-        public override Stamped<TValue> Get(Windowed<TKey> key) => new(_store.Get(key.Key, key.Window), key.Window.EndMs);
+        public override Stamped<TValue> Get(Windowed<TKey> key) =>
+            new(_store.Get(key.Key, key.Window), key.Window.EndMs);
     }
 }

@@ -8,7 +8,10 @@ namespace Milena.Streams;
 public delegate int? StreamPartitioner<in TKey, in TValue>(string topic, TKey key, TValue value, int partitions);
 
 internal sealed class SinkNode<TKey, TValue>(
-    Func<Record<TKey, TValue>, string> topicOf, ISerde<TKey> keys, ISerde<TValue> values, StreamPartitioner<TKey, TValue>? partitioner)
+    Func<Record<TKey, TValue>, string> topicOf,
+    ISerde<TKey> keys,
+    ISerde<TValue> values,
+    StreamPartitioner<TKey, TValue>? partitioner)
     : Receiver<TKey, TValue>
 {
     private readonly IWindowedKeys<TKey>? _windowedKeys = partitioner is null ? keys as IWindowedKeys<TKey> : null;

@@ -2,11 +2,13 @@ namespace Milena.Streams;
 
 /// <summary>Aggregates over sliding windows.</summary>
 /// <remarks>
-/// As a window slides along, its aggregate changes only where a record enters or leaves. So the aggregate is a step function of the window's start,
-/// and the store holds the first window of each step that is not empty (KIP-450). A record at time t counts for the starts from t - difference to t.
-/// To add it, the steps are cut at both ends of that range, and each step inside is updated. No records need to be stored.
+/// As a window slides along, its aggregate changes only where a record enters or leaves. So the aggregate is a step
+/// function of the window's start, and the store holds the first window of each step that is not empty (KIP-450). A
+/// record at time t counts for the starts from t - difference to t. To add it, the steps are cut at both ends of that
+/// range, and each step inside is updated. No records need to be stored.
 /// </remarks>
-internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation, long differenceMs, long graceMs)
+internal sealed class SlidingAggregate<TKey, TValue, TResult>(
+    WindowedAggregation<TKey, TValue, TResult> aggregation, long differenceMs, long graceMs)
     : WindowedAggregate<TKey, TValue, TResult>(aggregation, differenceMs, graceMs)
 {
     private const string WindowClosedReason = "its window is closed";
@@ -47,7 +49,8 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
             return;
         }
 
-        CollectAffectedSteps(record.Key, entryMs: Math.Max(0, record.TimestampMs - SizeMs), exitMs: record.TimestampMs + 1);
+        CollectAffectedSteps(
+            record.Key, entryMs: Math.Max(0, record.TimestampMs - SizeMs), exitMs: record.TimestampMs + 1);
         _steps.Sort(record.TimestampMs < SizeMs ? CompareEmitOrderNearEpoch : CompareEmitOrder);
         foreach (var (kind, startMs, aggregate) in _steps)
         {
@@ -66,10 +69,12 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
         }
     }
 
-    protected override long LastStartBefore(long closedUntilMs) => closedUntilMs <= SizeMs ? -1 : closedUntilMs - SizeMs - 1;
+    protected override long LastStartBefore(long closedUntilMs) =>
+        closedUntilMs <= SizeMs ? -1 : closedUntilMs - SizeMs - 1;
 
     // The order of one record's updates is visible downstream, so both orders are those that Kafka Streams shows.
-    private static int CompareEmitOrder(Step left, Step right) => (left.Kind, -left.StartMs).CompareTo((right.Kind, -right.StartMs));
+    private static int CompareEmitOrder(Step left, Step right) =>
+        (left.Kind, -left.StartMs).CompareTo((right.Kind, -right.StartMs));
 
     private static int CompareEmitOrderNearEpoch(Step left, Step right)
     {
@@ -78,8 +83,11 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
         static (bool, bool, long) GetSortKey(Step step) => (step.StartMs == 0, step.Kind == StepKind.Gap, step.StartMs);
     }
 
-    /// <summary>The aggregate of the window with this start, from the last stored window that starts no later.</summary>
-    private static Stamped<TResult> GetAggregateAt(long startMs, in Stamped<TResult> stored) => stored.TimestampMs >= startMs ? stored : default;
+    /// <summary>
+    /// The aggregate of the window with this start, from the last stored window that starts no later.
+    /// </summary>
+    private static Stamped<TResult> GetAggregateAt(long startMs, in Stamped<TResult> stored) =>
+        stored.TimestampMs >= startMs ? stored : default;
 
     private bool IsWindowClosed(long startMs) => Milliseconds.Add(startMs, SizeMs) < ClosedUntilMs;
 
@@ -88,7 +96,8 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
     {
         _steps.Clear();
         // A window that starts more than its size before the entry shares no record with the windows from there on.
-        var stored = Store.Fetch(key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.GetFirstVisibleMs(Context.Watermarks)), exitMs);
+        var stored = Store.Fetch(
+            key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.GetFirstVisibleMs(Context.Watermarks)), exitMs);
         Stamped<TResult> atEntry = default;
         Stamped<TResult> atExit = default;
         for (var i = 0; i < stored.Count; i++)
@@ -106,7 +115,8 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
             }
         }
 
-        // A stored aggregate has the timestamp of its latest record. Once that has left, the window is empty until the next stored step.
+        // A stored aggregate has the timestamp of its latest record. Once that has left, the window is empty until the
+        // next stored step.
         var gapMs = atEntry.TimestampMs + 1;
         if (atEntry.Has && gapMs >= entryMs && gapMs < exitMs)
         {

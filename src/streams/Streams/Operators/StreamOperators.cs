@@ -25,7 +25,8 @@ internal sealed class WithKeys<TKey, TValue> : Operator<TKey, TValue, TKey, TVal
     }
 }
 
-internal sealed class Filter<TKey, TValue>(Func<TKey, TValue, bool> predicate, bool keeps) : Operator<TKey, TValue, TKey, TValue>
+internal sealed class Filter<TKey, TValue>(Func<TKey, TValue, bool> predicate, bool keeps)
+    : Operator<TKey, TValue, TKey, TValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {
@@ -36,14 +37,18 @@ internal sealed class Filter<TKey, TValue>(Func<TKey, TValue, bool> predicate, b
     }
 }
 
-internal sealed class MapValues<TKey, TValue, TNewValue>(Func<TKey, TValue, TNewValue> map) : Operator<TKey, TValue, TKey, TNewValue>
+internal sealed class MapValues<TKey, TValue, TNewValue>(Func<TKey, TValue, TNewValue> map)
+    : Operator<TKey, TValue, TKey, TNewValue>
 {
-    public override void Receive(in Record<TKey, TValue> record) => Forward(record.With(Maybe.Of(map(record.Key, record.Value))));
+    public override void Receive(in Record<TKey, TValue> record) =>
+        Forward(record.With(Maybe.Of(map(record.Key, record.Value))));
 }
 
-internal sealed class SelectKey<TKey, TValue, TNewKey>(Func<TKey, TValue, TNewKey> select) : Operator<TKey, TValue, TNewKey, TValue>
+internal sealed class SelectKey<TKey, TValue, TNewKey>(Func<TKey, TValue, TNewKey> select)
+    : Operator<TKey, TValue, TNewKey, TValue>
 {
-    public override void Receive(in Record<TKey, TValue> record) => Forward(record.WithKey(select(record.Key, record.Value)));
+    public override void Receive(in Record<TKey, TValue> record) =>
+        Forward(record.WithKey(select(record.Key, record.Value)));
 }
 
 internal sealed class Map<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map)
@@ -56,7 +61,8 @@ internal sealed class Map<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (
     }
 }
 
-internal sealed class FlatMap<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map)
+internal sealed class FlatMap<TKey, TValue, TNewKey, TNewValue>(
+    Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map)
     : Operator<TKey, TValue, TNewKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
@@ -68,7 +74,8 @@ internal sealed class FlatMap<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValu
     }
 }
 
-internal sealed class FlatMapValues<TKey, TValue, TNewValue>(Func<TKey, TValue, IEnumerable<TNewValue>> map) : Operator<TKey, TValue, TKey, TNewValue>
+internal sealed class FlatMapValues<TKey, TValue, TNewValue>(Func<TKey, TValue, IEnumerable<TNewValue>> map)
+    : Operator<TKey, TValue, TKey, TNewValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {
@@ -93,8 +100,11 @@ internal sealed class ForEach<TKey, TValue>(Action<TKey, TValue> action) : Recei
     public override void Receive(in Record<TKey, TValue> record) => action(record.Key, record.Value);
 }
 
-/// <summary>Gives a record to the first child whose condition holds. A child without one takes all that is left.</summary>
-internal sealed class Branch<TKey, TValue>(IReadOnlyList<Func<TKey, TValue, bool>?> conditions) : Operator<TKey, TValue, TKey, TValue>
+/// <summary>
+/// Gives a record to the first child whose condition holds. A child without one takes all that is left.
+/// </summary>
+internal sealed class Branch<TKey, TValue>(IReadOnlyList<Func<TKey, TValue, bool>?> conditions)
+    : Operator<TKey, TValue, TKey, TValue>
 {
     public override void Receive(in Record<TKey, TValue> record)
     {

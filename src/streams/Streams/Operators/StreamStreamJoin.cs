@@ -25,14 +25,22 @@ internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TV
     }
 }
 
-/// <summary>One side of a join of two streams: looks for each record's partners among those that the other side has kept.</summary>
+/// <summary>
+/// One side of a join of two streams: looks for each record's partners among those that the other side has kept.
+/// </summary>
 /// <param name="otherStoreName">The store of the other side.</param>
 /// <param name="unmatchedStoreName">The store of records that wait for a partner; null if none wait.</param>
 /// <param name="isThis">Whether this is the side on which the join was called.</param>
 /// <param name="standsAlone">Whether this side's records are also emitted if they have no partner.</param>
 /// <param name="join">Takes this side's value first.</param>
 internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
-    string otherStoreName, string? unmatchedStoreName, JoinWindows windows, bool isThis, bool standsAlone, ISerde<TValue> values, ISerde<TOther> otherValues,
+    string otherStoreName,
+    string? unmatchedStoreName,
+    JoinWindows windows,
+    bool isThis,
+    bool standsAlone,
+    ISerde<TValue> values,
+    ISerde<TOther> otherValues,
     Func<TKey, TValue, TOther, TResult> join)
     : Operator<TKey, TValue, TKey, TResult>
 {
@@ -102,7 +110,9 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         }
     }
 
-    /// <summary>Emits the record's pairs. Results of the windows that its timestamp closes are older, and so come first.</summary>
+    /// <summary>
+    /// Emits the record's pairs. Results of the windows that its timestamp closes are older, and so come first.
+    /// </summary>
     private Outcome EmitMatches(in Record<TKey, TValue> record)
     {
         if (!record.HasKey || !record.HasValue)
@@ -133,21 +143,25 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     }
 
     /// <summary>Emits the unmatched records of both sides that can no longer get a partner.</summary>
-    private void EmitExpiredUnmatched(long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void EmitExpiredUnmatched(
+        long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         if (_unmatchedStore!.NextMs == long.MaxValue || _unmatchedStore.NextMs + _afterMs + windows.GraceMs >= nowMs)
         {
             return;
         }
 
-        foreach (var closed in _unmatchedStore.FindClosed(nowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
+        foreach (var closed in _unmatchedStore.FindClosed(
+            nowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
         {
             foreach (var value in closed.Values)
             {
                 try
                 {
                     var result = JoinWithoutPartner(closed.Key, value, isOfThisSide: closed.IsThis == isThis);
-                    Forward(new Record<TKey, TResult>(new Maybe<TKey>(closed.Key), Maybe.Of(result), closed.TimestampMs, headers));
+                    Forward(
+                        new Record<TKey, TResult>(
+                            new Maybe<TKey>(closed.Key), Maybe.Of(result), closed.TimestampMs, headers));
                 }
                 catch (Exception e) when (e is not StreamsException)
                 {

@@ -1,13 +1,19 @@
 namespace Milena.Streams;
 
-/// <summary>Looks up each record's partner in a table. A table with history returns the value at the record's timestamp.</summary>
+/// <summary>
+/// Looks up each record's partner in a table. A table with history returns the value at the record's timestamp.
+/// </summary>
 /// <param name="keyOf">The table's key for a record with a value.</param>
 /// <param name="isLeft">Whether records without a partner are emitted too.</param>
 /// <param name="buffer">The store in which records wait for late changes of the table; null if they do not.</param>
 /// <param name="graceMs">How long they wait, in stream time.</param>
 internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TResult>(
-    ValueGetter<TTableKey, TTableValue> table, Func<Record<TKey, TValue>, Maybe<TTableKey>> keyOf, Func<TKey, TValue, TTableValue, TResult> join,
-    bool isLeft, string? buffer = null, long graceMs = 0)
+    ValueGetter<TTableKey, TTableValue> table,
+    Func<Record<TKey, TValue>, Maybe<TTableKey>> keyOf,
+    Func<TKey, TValue, TTableValue, TResult> join,
+    bool isLeft,
+    string? buffer = null,
+    long graceMs = 0)
     : Operator<TKey, TValue, TKey, TResult>
 {
     private RecordBuffer<TKey, TValue>? _buffer;

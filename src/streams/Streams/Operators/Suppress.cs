@@ -37,8 +37,8 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
             EmitOldestEntry();
         }
 
-        // Skip the limits while the oldest entry only waits for a slower writer. They are sized for live processing; when old data is read, the
-        // buffer holds all windows from the slowest writer on.
+        // Skip the limits while the oldest entry only waits for a slower writer. They are sized for live processing;
+        // when old data is read, the buffer holds all windows from the slowest writer on.
         while (IsFull && _buffer.FirstTimeMs > _latestMs - waitMs)
         {
             if (config.WhenFull == BufferFullStrategy.ShutDown)
@@ -82,7 +82,8 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
 }
 
 /// <summary>A table as seen downstream of a suppression: it shows only the emitted updates.</summary>
-internal sealed class SuppressedView<TKey, TValue>(TableView<TKey, TValue> source, string store) : TableView<TKey, TValue>
+internal sealed class SuppressedView<TKey, TValue>(TableView<TKey, TValue> source, string store)
+    : TableView<TKey, TValue>
 {
     public override IEnumerable<string> Stores => source.Stores.Prepend(store);
 

@@ -8,7 +8,9 @@ internal enum JoinKind
     Outer,
 }
 
-/// <summary>One side of a join of two tables: receives its own table's changes, and looks up the other table's values.</summary>
+/// <summary>
+/// One side of a join of two tables: receives its own table's changes, and looks up the other table's values.
+/// </summary>
 /// <param name="isThis">Whether this is the side on which the join was called.</param>
 /// <param name="join">Takes this side's value first.</param>
 internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
@@ -55,7 +57,8 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
         var result = JoinValues(record.Key, change.New, other.Maybe);
         var old = view.SendsOldValues ? JoinValues(record.Key, change.Old, other.Maybe) : default;
         var timestampMs = other.Has ? Math.Max(record.TimestampMs, other.TimestampMs) : record.TimestampMs;
-        Forward(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, old, change.IsLatest)), timestampMs));
+        Forward(
+            record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, old, change.IsLatest)), timestampMs));
     }
 
     private Maybe<TResult> JoinValues(TKey key, Maybe<TValue> value, Maybe<TOther> other)
@@ -76,7 +79,8 @@ internal sealed class TableJoinMerge<TKey, TValue>(JoinedView<TKey, TValue> view
 {
     private KeyValueStore<TKey, TValue>? _store;
 
-    public override void Open(TaskContext context) => _store = store is null ? null : context.Store<KeyValueStore<TKey, TValue>>(store);
+    public override void Open(TaskContext context) =>
+        _store = store is null ? null : context.Store<KeyValueStore<TKey, TValue>>(store);
 
     public override void Receive(in Record<TKey, Change<TValue>> record)
     {
@@ -92,7 +96,10 @@ internal sealed class TableJoinMerge<TKey, TValue>(JoinedView<TKey, TValue> view
 
 /// <summary>The result of joining two tables.</summary>
 internal sealed class JoinedView<TKey, TValue>(
-    IReadOnlyList<string> stores, Func<ValueGetter<TKey, TValue>> createGetter, Action enableUpstreamOldValues, string? store) : TableView<TKey, TValue>
+    IReadOnlyList<string> stores,
+    Func<ValueGetter<TKey, TValue>> createGetter,
+    Action enableUpstreamOldValues,
+    string? store) : TableView<TKey, TValue>
 {
     public override IEnumerable<string> Stores => store is null ? stores : [store];
 
@@ -103,7 +110,8 @@ internal sealed class JoinedView<TKey, TValue>(
         return true;
     }
 
-    public override ValueGetter<TKey, TValue> CreateGetter() => store is null ? createGetter() : new StoredView<TKey, TValue>(store).CreateGetter();
+    public override ValueGetter<TKey, TValue> CreateGetter() =>
+        store is null ? createGetter() : new StoredView<TKey, TValue>(store).CreateGetter();
 }
 
 /// <summary>Joins values of two tables when they are looked up.</summary>

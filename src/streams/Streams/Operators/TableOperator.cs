@@ -3,15 +3,19 @@ using System.Runtime.InteropServices;
 namespace Milena.Streams;
 
 /// <summary>
-/// A step that emits the changes of a table with its own store. If the application holds back updates, only the last one per key
-/// and commit is emitted.
+/// A step that emits the changes of a table with its own store. If the application holds back updates, only the last
+/// one per key and commit is emitted.
 /// </summary>
-internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Operator<TKeyIn, TValueIn, TKeyOut, Change<TValueOut>>
+internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut>
+    : Operator<TKeyIn, TValueIn, TKeyOut, Change<TValueOut>>
 {
-    /// <summary>In the order of each key's first change, since no entry is removed alone. Null if changes are emitted at once.</summary>
+    /// <summary>
+    /// In the order of each key's first change, since no entry is removed alone. Null if changes are emitted at once.
+    /// </summary>
     private Dictionary<Maybe<TKeyOut>, Record<TKeyOut, Change<TValueOut>>>? _pendingChanges;
 
-    public override void Open(TaskContext context) => _pendingChanges = context.HoldsUpdates ? new(SameKeys.Instance) : null;
+    public override void Open(TaskContext context) =>
+        _pendingChanges = context.HoldsUpdates ? new(SameKeys.Instance) : null;
 
     public sealed override bool Flush()
     {
@@ -38,7 +42,8 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Op
             return;
         }
 
-        ref var pending = ref CollectionsMarshal.GetValueRefOrAddDefault(_pendingChanges, record.MaybeKey, out var isPending);
+        ref var pending =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(_pendingChanges, record.MaybeKey, out var isPending);
         var old = record.Value.Old;
         var key = record.MaybeKey;
         if (isPending)
@@ -53,19 +58,22 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Op
         }
 
         var change = new Change<TValueOut>(record.Value.New, old, record.Value.IsLatest);
-        pending = new Record<TKeyOut, Change<TValueOut>>(key, new Maybe<Change<TValueOut>>(change), record.TimestampMs, record.Headers);
+        pending = new Record<TKeyOut, Change<TValueOut>>(
+            key, new Maybe<Change<TValueOut>>(change), record.TimestampMs, record.Headers);
     }
 
     /// <summary>
-    /// Uses the default equality of the key type. Equal keys of a type without value equality are held separately, which costs memory
-    /// but changes no result.
+    /// Uses the default equality of the key type. Equal keys of a type without value equality are held separately,
+    /// which costs memory but changes no result.
     /// </summary>
     private sealed class SameKeys : IEqualityComparer<Maybe<TKeyOut>>
     {
         public static SameKeys Instance { get; } = new();
 
-        public bool Equals(Maybe<TKeyOut> x, Maybe<TKeyOut> y) => x.Has == y.Has && EqualityComparer<TKeyOut>.Default.Equals(x.Value, y.Value);
+        public bool Equals(Maybe<TKeyOut> x, Maybe<TKeyOut> y) =>
+            x.Has == y.Has && EqualityComparer<TKeyOut>.Default.Equals(x.Value, y.Value);
 
-        public int GetHashCode(Maybe<TKeyOut> obj) => obj.Has ? EqualityComparer<TKeyOut>.Default.GetHashCode(obj.Value!) : 0;
+        public int GetHashCode(Maybe<TKeyOut> obj) =>
+            obj.Has ? EqualityComparer<TKeyOut>.Default.GetHashCode(obj.Value!) : 0;
     }
 }

@@ -1,7 +1,8 @@
 namespace Milena.Streams;
 
 /// <summary>Makes a table of a topic.</summary>
-internal sealed class TableSource<TKey, TValue>(SourceView<TKey, TValue> view) : Operator<TKey, TValue, TKey, Change<TValue>>
+internal sealed class TableSource<TKey, TValue>(SourceView<TKey, TValue> view)
+    : Operator<TKey, TValue, TKey, Change<TValue>>
 {
     private KeyValueStore<TKey, TValue>? _store;
     private TaskContext _context = null!;
@@ -65,7 +66,10 @@ internal sealed class GlobalTableSource<TKey, TValue>(string store) : Receiver<T
 /// Whether to drop a change that has neither an old nor a new value. This is possible only if old values are sent.
 /// </param>
 internal sealed class TableDerive<TKey, TSource, TValue>(
-    TableView<TKey, TValue> view, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool skipsRedundantTombstones)
+    TableView<TKey, TValue> view,
+    Func<TKey, TSource, Maybe<TValue>> derive,
+    string? store,
+    bool skipsRedundantTombstones)
     : Operator<TKey, Change<TSource>, TKey, Change<TValue>>
 {
     private KeyValueStore<TKey, TValue>? _store;
@@ -115,7 +119,8 @@ internal sealed class TableDerive<TKey, TSource, TValue>(
         return _store is null ? DeriveValue(key, oldSource) : _store.Get(key).Maybe;
     }
 
-    private Maybe<TValue> DeriveValue(TKey key, Maybe<TSource> source) => source.Has ? derive(key, source.Value) : default;
+    private Maybe<TValue> DeriveValue(TKey key, Maybe<TSource> source) =>
+        source.Has ? derive(key, source.Value) : default;
 }
 
 internal sealed class TableToStream<TKey, TValue> : Operator<TKey, Change<TValue>, TKey, TValue>
@@ -124,7 +129,8 @@ internal sealed class TableToStream<TKey, TValue> : Operator<TKey, Change<TValue
 }
 
 /// <summary>Gives a table's entries to the groups that they belong to now and belonged to before.</summary>
-internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select)
+internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(
+    Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select)
     : Operator<TKey, Change<TValue>, TNewKey, Change<TNewValue>>
 {
     private TaskContext _context = null!;
@@ -161,7 +167,8 @@ internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TV
         }
     }
 
-    private void ForwardChange(in Record<TKey, Change<TValue>> record, Maybe<TNewKey> key, Maybe<TNewValue> value, Maybe<TNewValue> old)
+    private void ForwardChange(
+        in Record<TKey, Change<TValue>> record, Maybe<TNewKey> key, Maybe<TNewValue> value, Maybe<TNewValue> old)
     {
         var change = new Maybe<Change<TNewValue>>(new Change<TNewValue>(value, old, record.Value.IsLatest));
         Forward(new Record<TNewKey, Change<TNewValue>>(key, change, record.TimestampMs, record.Headers));

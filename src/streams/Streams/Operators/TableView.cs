@@ -1,6 +1,8 @@
 namespace Milena.Streams;
 
-/// <summary>Gives other steps access to a table's values: from its store, or computed from the upstream tables.</summary>
+/// <summary>
+/// Gives other steps access to a table's values: from its store, or computed from the upstream tables.
+/// </summary>
 internal abstract class TableView<TKey, TValue>
 {
     /// <summary>Whether changes include the old value.</summary>
@@ -60,7 +62,8 @@ internal class StoredView<TKey, TValue>(string store, bool isVersioned = false) 
 
 /// <summary>A table that is read from a topic. It gets a store only when a step needs one.</summary>
 /// <param name="addStore">Called once.</param>
-internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bool isVersioned = false) : StoredView<TKey, TValue>(store, isVersioned)
+internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bool isVersioned = false)
+    : StoredView<TKey, TValue>(store, isVersioned)
 {
     public string Store { get; } = store;
 
@@ -104,7 +107,10 @@ internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bo
 
 /// <summary>A table whose values are computed from those of another.</summary>
 internal sealed class DerivedView<TKey, TSource, TValue>(
-    TableView<TKey, TSource> source, Func<TKey, TSource, Maybe<TValue>> derive, string? store, bool isVersioned = false) : TableView<TKey, TValue>
+    TableView<TKey, TSource> source,
+    Func<TKey, TSource, Maybe<TValue>> derive,
+    string? store,
+    bool isVersioned = false) : TableView<TKey, TValue>
 {
     public override bool IsVersioned => store is null ? source.IsVersioned : isVersioned;
 
@@ -134,13 +140,15 @@ internal sealed class DerivedView<TKey, TSource, TValue>(
         return new StoredView<TKey, TValue>(store).CreateGetter();
     }
 
-    private sealed class Getter(ValueGetter<TKey, TSource> source, Func<TKey, TSource, Maybe<TValue>> derive) : ValueGetter<TKey, TValue>
+    private sealed class Getter(ValueGetter<TKey, TSource> source, Func<TKey, TSource, Maybe<TValue>> derive)
+        : ValueGetter<TKey, TValue>
     {
         public override void Open(TaskContext context) => source.Open(context);
 
         public override Stamped<TValue> Get(TKey key) => DeriveValue(key, source.Get(key));
 
-        public override Stamped<TValue> GetAsOf(TKey key, long timestampMs) => DeriveValue(key, source.GetAsOf(key, timestampMs));
+        public override Stamped<TValue> GetAsOf(TKey key, long timestampMs) =>
+            DeriveValue(key, source.GetAsOf(key, timestampMs));
 
         private Stamped<TValue> DeriveValue(TKey key, in Stamped<TSource> found) =>
             found.Has ? new Stamped<TValue>(derive(key, found.Value), found.TimestampMs) : default;

@@ -2,12 +2,18 @@ namespace Milena.Streams;
 
 /// <summary>The parts of a windowed aggregation that do not depend on the kind of window.</summary>
 /// <param name="Store">The name of its store.</param>
-/// <param name="Add">Gets no aggregate for a window's first record. Returns the new aggregate and the one that it started from.</param>
+/// <param name="Add">
+/// Gets no aggregate for a window's first record. Returns the new aggregate and the one that it started from.
+/// </param>
 internal sealed record WindowedAggregation<TKey, TValue, TResult>(
-    WindowedView<TKey, TResult> View, string Store, EmitStrategy Emit, Func<TKey, TValue, Maybe<TResult>, (TResult Result, Maybe<TResult> Old)> Add);
+    WindowedView<TKey, TResult> View,
+    string Store,
+    EmitStrategy Emit,
+    Func<TKey, TValue, Maybe<TResult>, (TResult Result, Maybe<TResult> Old)> Add);
 
 /// <summary>Aggregates the records of a stream for each key and window.</summary>
-internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation, long sizeMs, long graceMs)
+internal abstract class WindowedAggregate<TKey, TValue, TResult>(
+    WindowedAggregation<TKey, TValue, TResult> aggregation, long sizeMs, long graceMs)
     : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
 {
     private long _latestMs = -1;
@@ -57,7 +63,9 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
 
     protected abstract void Add(in Record<TKey, TValue> record);
 
-    /// <summary>The start of the last closed window, if all windows that end before this time are closed; negative for none.</summary>
+    /// <summary>
+    /// The start of the last closed window, if all windows that end before this time are closed; negative for none.
+    /// </summary>
     protected abstract long LastStartBefore(long closedUntilMs);
 
     protected void AddToWindow(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> stored)
@@ -73,7 +81,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         StoreAndEmit(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp), old);
     }
 
-    protected void StoreAndEmit(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> value, in Maybe<TResult> old)
+    protected void StoreAndEmit(
+        in Record<TKey, TValue> record, long startMs, in Stamped<TResult> value, in Maybe<TResult> old)
     {
         Store.Put(record.Key, startMs, value.Maybe, value.TimestampMs);
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
@@ -120,17 +129,28 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     }
 
     private void ForwardChange(
-        IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old)
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        in Windowed<TKey> key,
+        in Stamped<TResult> value,
+        in Maybe<TResult> old)
     {
         var change = new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old));
-        Forward(new Record<Windowed<TKey>, Change<TResult>>(new Maybe<Windowed<TKey>>(key), change, value.TimestampMs, headers));
+        Forward(
+            new Record<Windowed<TKey>, Change<TResult>>(
+                new Maybe<Windowed<TKey>>(key), change, value.TimestampMs, headers));
     }
 }
 
 /// <summary>Aggregates over windows that start at regular intervals.</summary>
-/// <param name="firstStartFor">The beginning of the earliest window that a time lies in; later than the time where there is none.</param>
+/// <param name="firstStartFor">
+/// The beginning of the earliest window that a time lies in; later than the time where there is none.
+/// </param>
 internal sealed class WindowAggregate<TKey, TValue, TResult>(
-    WindowedAggregation<TKey, TValue, TResult> aggregation, long sizeMs, long graceMs, long advanceMs, Func<long, long> firstStartFor)
+    WindowedAggregation<TKey, TValue, TResult> aggregation,
+    long sizeMs,
+    long graceMs,
+    long advanceMs,
+    Func<long, long> firstStartFor)
     : WindowedAggregate<TKey, TValue, TResult>(aggregation, sizeMs, graceMs)
 {
     protected override bool Takes(in Record<TKey, TValue> record)

@@ -5,7 +5,11 @@ namespace Milena.Streams;
 
 /// <summary>One result for each group that has rows. A group's value is its number of rows, and its state.</summary>
 internal sealed class AggregateRows<T, TState, TResult>(
-    RowOutput<TResult> output, string store, GroupKey<T> key, RelationAggregator<T, TState, TResult> aggregator, ISerde<TResult> results,
+    RowOutput<TResult> output,
+    string store,
+    GroupKey<T> key,
+    RelationAggregator<T, TState, TResult> aggregator,
+    ISerde<TResult> results,
     bool isAppendOnly)
     : GroupedStep<T, AggregateRows<T, TState, TResult>.Group, TResult>(output, store, key)
 {
@@ -131,7 +135,8 @@ internal sealed class AggregateRows<T, TState, TResult>(
 
 /// <summary>Numbers the rows of each group from 1. A removal takes the highest number back.</summary>
 /// <param name="onlyFirst">Whether only the first row is wanted, of a relation that never loses rows.</param>
-internal sealed class NumberRows<T, TResult>(RowOutput<TResult> output, string store, GroupKey<T> key, Func<T, long, TResult> select, bool onlyFirst)
+internal sealed class NumberRows<T, TResult>(
+    RowOutput<TResult> output, string store, GroupKey<T> key, Func<T, long, TResult> select, bool onlyFirst)
     : GroupedStep<T, byte[], TResult>(output, store, key)
 {
     protected override byte[] Load(byte[] prefix, T first) => prefix;
@@ -161,7 +166,11 @@ internal sealed class NumberRows<T, TResult>(RowOutput<TResult> output, string s
 
 /// <summary>An aggregator that is built from delegates. Its state includes the group's key.</summary>
 internal sealed class FunctionAggregator<TKey, T, TState, TResult>(
-    Func<T, TKey> keyOf, ISerde<TKey> keys, Func<TState> initial, Func<TState, T, long, TState> add, Func<TKey, TState, TResult> result,
+    Func<T, TKey> keyOf,
+    ISerde<TKey> keys,
+    Func<TState> initial,
+    Func<TState, T, long, TState> add,
+    Func<TKey, TState, TResult> result,
     ISerde<TState> states)
     : RelationAggregator<T, (TKey Key, TState State), TResult>, ISerde<(TKey Key, TState State)>
 {
@@ -169,10 +178,12 @@ internal sealed class FunctionAggregator<TKey, T, TState, TResult>(
 
     public override (TKey Key, TState State) Create(T first) => (keyOf(first), initial());
 
-    public override (TKey Key, TState State) Add((TKey Key, TState State) state, T row, long count, GroupValues values) =>
+    public override (TKey Key, TState State) Add(
+        (TKey Key, TState State) state, T row, long count, GroupValues values) =>
         (state.Key, add(state.State, row, count));
 
-    public override TResult Result((TKey Key, TState State) state, GroupValues values) => result(state.Key, state.State);
+    public override TResult Result((TKey Key, TState State) state, GroupValues values) =>
+        result(state.Key, state.State);
 
     public void Write((TKey Key, TState State) value, IBufferWriter<byte> destination)
     {

@@ -3,7 +3,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Sends each change to the task of its key, and each watermark to all tasks, through a repartition topic.</summary>
+/// <summary>
+/// Sends each change to the task of its key, and each watermark to all tasks, through a repartition topic.
+/// </summary>
 /// <remarks>
 /// A record has many entries, because a change is much smaller than the cost of a record. The task that adds a row also
 /// removes it, so both changes arrive in order. The fields of an entry, encoded by <see cref="StateBytes"/>:
@@ -12,7 +14,8 @@ namespace Milena.Streams;
 /// watermark  0                writer's number  watermark
 /// </code>
 /// </remarks>
-internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T> key, ISerde<T> rows) : Node, IRowInput<T>, IRowReceiver<T>
+internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T> key, ISerde<T> rows)
+    : Node, IRowInput<T>, IRowReceiver<T>
 {
     private const int MaxRecordBytes = 16 << 10;
 
@@ -87,14 +90,18 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
         {
             var value = new Maybe<byte[]>(entries.WrittenSpan.ToArray());
             _batchesByPartition[partition] = null;
-            _sink.Receive(new Record<int, byte[]>(new Maybe<int>(partition), value, Math.Max(0, _context.RecordTimeMs), []));
+            _sink.Receive(
+                new Record<int, byte[]>(new Maybe<int>(partition), value, Math.Max(0, _context.RecordTimeMs), []));
         }
     }
 }
 
 /// <summary>Reads the records of <see cref="ExchangeWriter{T}"/>. Its watermark is the lowest of all writers.</summary>
-/// <remarks>A task that starts waits for a new watermark of each writer. That delays only the removal of state.</remarks>
-internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int writers, ISerde<T> rows) : RelationSource<int, byte[], T>(output)
+/// <remarks>
+/// A task that starts waits for a new watermark of each writer. That delays only the removal of state.
+/// </remarks>
+internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int writers, ISerde<T> rows)
+    : RelationSource<int, byte[], T>(output)
 {
     private readonly SerdeBytes<T> _rows = new(rows, topic, isKey: false);
     private readonly long[] _watermarksMs = [.. Enumerable.Repeat(long.MinValue, writers)];

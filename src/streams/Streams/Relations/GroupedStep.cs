@@ -5,13 +5,17 @@ namespace Milena.Streams;
 
 /// <summary>How one task tells the groups of rows apart.</summary>
 /// <param name="Write">Writes the key of a row.</param>
-/// <param name="ClosesAtMs">The watermark above which a row's group gets no more changes; null if groups never close.</param>
+/// <param name="ClosesAtMs">
+/// The watermark above which a row's group gets no more changes; null if groups never close.
+/// </param>
 internal sealed record GroupKey<T>(Action<T, ArrayBufferWriter<byte>> Write, Func<T, long>? ClosesAtMs);
 
-/// <summary>A step with state for each group of rows. Groups are cached from their first change until the next flush.</summary>
+/// <summary>
+/// A step with state for each group of rows. Groups are cached from their first change until the next flush.
+/// </summary>
 /// <remarks>
-/// All keys of a group's state begin with its prefix: the second in which it closes, if it does, and its key. So the state of closed groups is
-/// one range of the store. Closing a group changes none of its results.
+/// All keys of a group's state begin with its prefix: the second in which it closes, if it does, and its key. So the
+/// state of closed groups is one range of the store. Closing a group changes none of its results.
 /// </remarks>
 internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> output, string store, GroupKey<T> key)
     : RelationStep<T, TResult>(output)

@@ -3,7 +3,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>A row of one side of a join. Both sides share a repartition topic, so one watermark holds for both.</summary>
+/// <summary>
+/// A row of one side of a join. Both sides share a repartition topic, so one watermark holds for both.
+/// </summary>
 internal readonly record struct Sided<TLeft, TRight>(bool IsLeft, TLeft Left, TRight Right);
 
 internal sealed class SidedSerde<TLeft, TRight>(ISerde<TLeft> left, ISerde<TRight> right) : ISerde<Sided<TLeft, TRight>>
@@ -42,17 +44,25 @@ internal sealed class SidedSerde<TLeft, TRight>(ISerde<TLeft> left, ISerde<TRigh
 /// <summary>One side of a join, with the results that its rows have without a partner's values.</summary>
 /// <param name="Unmatched">The result of a row that no row of the other side matches; null for none.</param>
 /// <param name="Matched">The result of a row that has at least one match; null for none.</param>
-internal sealed record JoinSide<T, TResult>(ISerde<T> Rows, bool IsAppendOnly, Func<T, TResult>? Unmatched, Func<T, TResult>? Matched = null)
+internal sealed record JoinSide<T, TResult>(
+    ISerde<T> Rows, bool IsAppendOnly, Func<T, TResult>? Unmatched, Func<T, TResult>? Matched = null)
 {
     public bool CountsMatches => Unmatched is not null || Matched is not null;
 }
 
-/// <summary>Joins the rows of two sides that have the same key. Each change is matched with the stored rows of the other side.</summary>
+/// <summary>
+/// Joins the rows of two sides that have the same key. Each change is matched with the stored rows of the other side.
+/// </summary>
 /// <param name="pair">The result of two rows that match; null for none.</param>
 /// <param name="condition">What rows with the same key need to match; null for nothing.</param>
 internal sealed class JoinRows<TLeft, TRight, TResult>(
-    RowOutput<TResult> output, string store, GroupKey<Sided<TLeft, TRight>> key, JoinSide<TLeft, TResult> left, JoinSide<TRight, TResult> right,
-    Func<TLeft, TRight, TResult>? pair, Func<TLeft, TRight, bool>? condition)
+    RowOutput<TResult> output,
+    string store,
+    GroupKey<Sided<TLeft, TRight>> key,
+    JoinSide<TLeft, TResult> left,
+    JoinSide<TRight, TResult> right,
+    Func<TLeft, TRight, TResult>? pair,
+    Func<TLeft, TRight, bool>? condition)
     : GroupedStep<Sided<TLeft, TRight>, JoinRows<TLeft, TRight, TResult>.Group, TResult>(output, store, key)
 {
     private readonly SerdeBytes<TLeft> _leftRows = new(left.Rows, "relation", isKey: false);
@@ -61,7 +71,8 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
     private readonly Func<TRight, TLeft, bool>? _swappedCondition = SwapArguments(condition);
 
     protected override Group Load(byte[] prefix, Sided<TLeft, TRight> first) =>
-        new(new RowTree<TLeft>(Store, prefix, 0, _leftRows, order: null), new RowTree<TRight>(Store, prefix, 1, _rightRows, order: null));
+        new(new RowTree<TLeft>(Store, prefix, 0, _leftRows, order: null), new RowTree<TRight>(
+            Store, prefix, 1, _rightRows, order: null));
 
     protected override void Apply(Group group, Sided<TLeft, TRight> row, long count)
     {
@@ -85,8 +96,12 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
         function is null ? null : (row, other) => function(other, row);
 
     private void ApplyToSide<T, TOther>(
-        T row, long count, (RowTree<T> Tree, JoinSide<T, TResult> Side) own, (RowTree<TOther> Tree, JoinSide<TOther, TResult> Side) other,
-        Func<T, TOther, TResult>? joinPair, Func<T, TOther, bool>? isMatch)
+        T row,
+        long count,
+        (RowTree<T> Tree, JoinSide<T, TResult> Side) own,
+        (RowTree<TOther> Tree, JoinSide<TOther, TResult> Side) other,
+        Func<T, TOther, TResult>? joinPair,
+        Func<T, TOther, bool>? isMatch)
     {
         var stored = own.Side.IsAppendOnly ? own.Tree.Append(row, count) : own.Tree.Add(row, count);
         var matchCount = 0L;

@@ -3,11 +3,13 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>A multiset of rows that changes, such as the result of a query. An update removes the old row and adds the new one.</summary>
+/// <summary>
+/// A multiset of rows that changes, such as the result of a query. An update removes the old row and adds the new one.
+/// </summary>
 /// <remarks>
-/// Once all input is processed, each operator's result is what it would compute from the current rows alone, in whatever order they came.
-/// So functions must be deterministic, and formats must write equal rows as equal bytes. Operators with state need
-/// <see cref="StreamsOptions.ExactlyOnce"/>, and emit their changes at commits.
+/// Once all input is processed, each operator's result is what it would compute from the current rows alone, in
+/// whatever order they came. So functions must be deterministic, and formats must write equal rows as equal bytes.
+/// Operators with state need <see cref="StreamsOptions.ExactlyOnce"/>, and emit their changes at commits.
 /// </remarks>
 public sealed class KRelation<T>
 {
@@ -51,32 +53,38 @@ public sealed class KRelation<T>
 
     /// <summary>Its rows and some constant ones, which are there before the first record.</summary>
     public KRelation<T> Concat(IReadOnlyList<T> constants) =>
-        new(Node.AddStatefulStep<T>("CONSTANTS", (output, store) => new ConstantRows<T>(output, store, constants)), _rows, IsAppendOnly);
+        new(Node.AddStatefulStep<T>(
+            "CONSTANTS", (output, store) => new ConstantRows<T>(output, store, constants)), _rows, IsAppendOnly);
 
     /// <summary>Drops late rows, so that groups can close and leave the state.</summary>
     /// <param name="timeMs">The event time of a row, in milliseconds since 1970.</param>
-    /// <param name="grace">How far a row may be behind the latest one of its partition. A partition without rows keeps all groups open.</param>
+    /// <param name="grace">
+    /// How far a row may be behind the latest one of its partition. A partition without rows keeps all groups open.
+    /// </param>
     /// <exception cref="InvalidOperationException">Rows of this relation can be removed.</exception>
     public KRelation<T> WithWatermark(Func<T, long> timeMs, TimeSpan grace)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(grace, TimeSpan.Zero);
         if (!IsAppendOnly)
         {
-            throw new InvalidOperationException("Only a relation that never loses rows can have a watermark: a removal must not be dropped.");
+            throw new InvalidOperationException(
+                "Only a relation that never loses rows can have a watermark: a removal must not be dropped.");
         }
 
         var graceMs = (long)grace.TotalMilliseconds;
-        var node = Node.AddStatefulStep<T>("WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs), hasWatermark: true);
+        var node = Node.AddStatefulStep<T>(
+            "WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs), hasWatermark: true);
         return new(node, _rows, isAppendOnly: true);
     }
 
     /// <summary>Groups the rows for an aggregation, a ranking, a window function or a join.</summary>
     /// <param name="keys">Keys are equal if it writes the same bytes for them; null for the builder's format.</param>
     /// <param name="closesAtMs">
-    /// The latest event time of the records that can change a group, such as the end of its window. The group's state is deleted when the
-    /// watermark has passed it, and its results stay. Null to keep all groups.
+    /// The latest event time of the records that can change a group, such as the end of its window. The group's state
+    /// is deleted when the watermark has passed it, and its results stay. Null to keep all groups.
     /// </param>
-    public KGroupedRelation<TKey, T> GroupBy<TKey>(Func<T, TKey> key, ISerde<TKey>? keys = null, Func<TKey, long>? closesAtMs = null) =>
+    public KGroupedRelation<TKey, T> GroupBy<TKey>(
+        Func<T, TKey> key, ISerde<TKey>? keys = null, Func<TKey, long>? closesAtMs = null) =>
         new(this, key, keys ?? Node.Builder.Serdes.For<TKey>(), closesAtMs);
 
     /// <summary>Each different row once.</summary>
@@ -85,36 +93,43 @@ public sealed class KRelation<T>
     /// <summary>Gives each copy of a row a number from 1, so that the results are all different.</summary>
     /// <param name="rows">The format of the results; null for the builder's.</param>
     /// <param name="closesAtMs">As in <see cref="GroupBy"/>, for the copies of a row.</param>
-    public KRelation<TResult> NumberCopies<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows = null, Func<T, long>? closesAtMs = null) =>
+    public KRelation<TResult> NumberCopies<TResult>(
+        Func<T, long, TResult> select, ISerde<TResult>? rows = null, Func<T, long>? closesAtMs = null) =>
         GroupBy(row => row, Rows, closesAtMs).AddRowNumbers(select, rows, onlyFirst: false);
 
     /// <summary>A record without a key for each change.</summary>
     public KStream<TKey, RowChange<T>> ToChanges<TKey>() =>
         Node.ToStream<TKey, RowChange<T>>("CHANGES", () => new ChangeRecords<T, TKey>(), null, null);
 
-    /// <summary>At each commit, a record for each key that has changed: its row, or no value if it has none. It keeps no state.</summary>
+    /// <summary>
+    /// At each commit, a record for each key that has changed: its row, or no value if it has none. It keeps no state.
+    /// </summary>
     /// <param name="key">
-    /// The key of the table, aggregation or <see cref="KGroupedRelation{TKey, T}.First"/> that made the rows; or for a ranking, its key with the row
-    /// number. For any other key, call <c>GroupBy(key).First()</c> before: its changes may come from several tasks in any order.
+    /// The key of the table, aggregation or <see cref="KGroupedRelation{TKey, T}.First"/> that made the rows; or for a
+    /// ranking, its key with the row number. For any other key, call <c>GroupBy(key).First()</c> before: its changes
+    /// may come from several tasks in any order.
     /// </param>
     /// <param name="keys">Null for the builder's format.</param>
     public KStream<TKey, T> ToUpserts<TKey>(Func<T, TKey> key, ISerde<TKey>? keys = null)
     {
         var keyFormat = keys ?? Node.Builder.Serdes.For<TKey>();
         var rowFormat = Rows;
-        return Node.ToStream("UPSERTS", () => new UpsertRecords<T, TKey>(key, keyFormat, rowFormat), keyFormat, rowFormat);
+        return Node.ToStream(
+            "UPSERTS", () => new UpsertRecords<T, TKey>(key, keyFormat, rowFormat), keyFormat, rowFormat);
     }
 }
 
 /// <summary>The place of a relation in its topology.</summary>
 /// <param name="Partitions">The number of tasks that have rows of it.</param>
-internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Definition, ImmutableHashSet<string> Sources, int Partitions)
+internal sealed record RelationNode(
+    StreamsBuilder Builder, NodeDefinition Definition, ImmutableHashSet<string> Sources, int Partitions)
 {
     public RelationNode AddStep<TResult>(string kind, Func<RowOutput<TResult>, Node> create) =>
         this with { Definition = AddProcessor(kind, () => create(new RowOutput<TResult>(Partitions))) };
 
     /// <param name="create">Gets the name of the step's store too.</param>
-    public RelationNode AddStatefulStep<TResult>(string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false)
+    public RelationNode AddStatefulStep<TResult>(
+        string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false)
     {
         // Only stores are counted, so that a new step without state renames none of them.
         var store = $"KRELATION-{kind}-STORE-{Builder.Topology.Stores.Count}";
@@ -126,8 +141,13 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
     public RelationNode Merge<T>(RelationNode other)
     {
         var partitions = Math.Max(Partitions, other.Partitions);
-        var step = new ProcessorDefinition(Builder.NewName("KRELATION-CONCAT-"), () => new ConcatRows<T>(new RowOutput<T>(partitions)));
-        return new RelationNode(Builder, Builder.Topology.Add(step, Definition, other.Definition), Sources.Union(other.Sources), partitions);
+        var step = new ProcessorDefinition(
+            Builder.NewName("KRELATION-CONCAT-"), () => new ConcatRows<T>(new RowOutput<T>(partitions)));
+        return new RelationNode(
+            Builder,
+            Builder.Topology.Add(step, Definition, other.Definition),
+            Sources.Union(other.Sources),
+            partitions);
     }
 
     /// <summary>Brings the rows of each key to one task. A single task has them all already.</summary>
@@ -144,14 +164,17 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
         var partitionSerde = Serdes.For<int>();
         var entriesSerde = Serdes.For<byte[]>();
         // A test driver has one partition, whatever the count.
-        var sink = new SinkDefinition<int, byte[]>(topic + "-sink", topic, null, partitionSerde, entriesSerde, (_, partition, _, count) => partition % count);
+        var sink = new SinkDefinition<int, byte[]>(
+            topic + "-sink", topic, null, partitionSerde, entriesSerde, (_, partition, _, count) => partition % count);
         Builder.Topology.Add(sink, writer);
-        var source = Builder.Topology.Add(new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, partitionSerde, entriesSerde, null));
+        var source = Builder.Topology.Add(
+            new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, partitionSerde, entriesSerde, null));
         return new RelationNode(Builder, source, [source.Name], Partitions)
             .AddStep<T>("RECEIVE", output => new ExchangeReader<T>(output, topic, Partitions, rows));
     }
 
-    public KStream<TKey, TValue> ToStream<TKey, TValue>(string kind, Func<Node> create, ISerde<TKey>? keys, ISerde<TValue>? values) =>
+    public KStream<TKey, TValue> ToStream<TKey, TValue>(
+        string kind, Func<Node> create, ISerde<TKey>? keys, ISerde<TValue>? values) =>
         new(Builder, AddProcessor(kind, create), keys, values, Sources, isRekeyed: true);
 
     private ProcessorDefinition AddProcessor(string kind, Func<Node> create) =>
@@ -162,13 +185,15 @@ public sealed partial class KStream<TKey, TValue>
 {
     /// <summary>The values of all records so far, as a relation that never loses rows.</summary>
     /// <param name="partitions">
-    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.
+    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no
+    /// repartitioning.
     /// </param>
     /// <param name="rows">Null for the format of the values.</param>
     public KRelation<TValue> ToRelation(int partitions, ISerde<TValue>? rows = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
-        var node = new RelationNode(_builder, _node, _sources, partitions).AddStep<TValue>("STREAM", output => new StreamRows<TKey, TValue>(output));
+        var node = new RelationNode(_builder, _node, _sources, partitions)
+            .AddStep<TValue>("STREAM", output => new StreamRows<TKey, TValue>(output));
         return new KRelation<TValue>(node, rows ?? _values, isAppendOnly: true);
     }
 }
@@ -177,7 +202,8 @@ public sealed partial class KTable<TKey, TValue>
 {
     /// <summary>The current entries, as a relation.</summary>
     /// <param name="partitions">
-    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no repartitioning.
+    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no
+    /// repartitioning.
     /// </param>
     /// <param name="select">Makes the row of an entry.</param>
     /// <param name="rows">The format of the rows; null for the builder's.</param>
@@ -185,7 +211,8 @@ public sealed partial class KTable<TKey, TValue>
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
         View.EnableOldValues(evenIfStored: true);
-        var node = new RelationNode(_builder, _node, _sources, partitions).AddStep<T>("TABLE", output => new TableRows<TKey, TValue, T>(output, select));
+        var node = new RelationNode(_builder, _node, _sources, partitions)
+            .AddStep<T>("TABLE", output => new TableRows<TKey, TValue, T>(output, select));
         return new KRelation<T>(node, rows, isAppendOnly: false);
     }
 }

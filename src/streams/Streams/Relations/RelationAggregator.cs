@@ -22,11 +22,17 @@ public abstract class RelationAggregator<T, TState, TResult>
     /// <returns>The new state, which may be the changed old one.</returns>
     public abstract TState Add(TState state, T row, long count, GroupValues values);
 
-    /// <summary>The result of a group that has rows. Equal states must give equal results, which share nothing mutable with them.</summary>
+    /// <summary>
+    /// The result of a group that has rows. Equal states must give equal results, which share nothing mutable with
+    /// them.
+    /// </summary>
     public abstract TResult Result(TState state, GroupValues values);
 }
 
-/// <summary>The large state of one group: multisets of values, each with a number from 0. A change reads and writes only a part of them.</summary>
+/// <summary>
+/// The large state of one group: multisets of values, each with a number from 0. A change reads and writes only a part
+/// of them.
+/// </summary>
 public sealed class GroupValues
 {
     private readonly RelationStore _store;
@@ -41,7 +47,9 @@ public sealed class GroupValues
         _isAppendOnly = isAppendOnly;
     }
 
-    /// <summary>Adds or removes copies of a value in a multiset that only counts them. Values are equal if their bytes are.</summary>
+    /// <summary>
+    /// Adds or removes copies of a value in a multiset that only counts them. Values are equal if their bytes are.
+    /// </summary>
     /// <returns>Whether the first copy was added, or the last one removed.</returns>
     /// <exception cref="StreamsException">There are fewer copies than are removed.</exception>
     public bool AddDistinct<TValue>(int multiset, TValue value, ISerde<TValue> format, long count)
@@ -64,7 +72,8 @@ public sealed class GroupValues
         _sortedMultisets ??= [];
         if (!_sortedMultisets.TryGetValue(multiset, out var sorted))
         {
-            var tree = new RowTree<TValue>(_store, _prefix, multiset, new SerdeBytes<TValue>(format, _store.Name, isKey: false), order);
+            var tree = new RowTree<TValue>(
+                _store, _prefix, multiset, new SerdeBytes<TValue>(format, _store.Name, isKey: false), order);
             sorted = (new SortedValues<TValue>(tree), tree.Save);
             _sortedMultisets[multiset] = sorted;
         }

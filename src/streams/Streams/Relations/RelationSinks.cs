@@ -11,12 +11,14 @@ public readonly record struct RowChange<T>(T Row, long Count);
 /// <summary>Makes a record of each change.</summary>
 internal sealed class ChangeRecords<T, TKey> : RelationSink<T, TKey, RowChange<T>>
 {
-    public override void Change(T row, long count) => Forward(default, new Maybe<RowChange<T>>(new RowChange<T>(row, count)));
+    public override void Change(T row, long count) =>
+        Forward(default, new Maybe<RowChange<T>>(new RowChange<T>(row, count)));
 }
 
 /// <summary>Makes one record of each key's changes between two flushes: its new row, or a tombstone.</summary>
 /// <remarks>It needs no store, because a key's old row is removed before its new one is added.</remarks>
-internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> keys, ISerde<T> rows) : RelationSink<T, TKey, T>
+internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> keys, ISerde<T> rows)
+    : RelationSink<T, TKey, T>
 {
     private const int MaxPendingBytes = 4 << 20;
     private const int MaxPendingBytesWithRemovals = 4 * MaxPendingBytes;
@@ -28,7 +30,9 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
     private readonly Dictionary<byte[], (TKey Key, Maybe<T> Old, Maybe<T> New)> _pending = new(ByteKeys.Instance);
     private long _pendingBytes;
 
-    /// <summary>The keys that have lost their row and may get another. Flushing now would write tombstones for them.</summary>
+    /// <summary>
+    /// The keys that have lost their row and may get another. Flushing now would write tombstones for them.
+    /// </summary>
     private int _removedKeyCount;
 
     public override bool HoldsChanges => true;

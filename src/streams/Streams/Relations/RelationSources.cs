@@ -34,9 +34,15 @@ internal sealed class TableRows<TKey, TValue, T>(RowOutput<T> output, Func<TKey,
     }
 }
 
-/// <summary>Drops the rows that are further behind the latest one of their task than the grace period, and announces that limit.</summary>
-/// <remarks>It waits for the slowest task that writes to its input, as windows do. The watermark is stored, so it never goes back.</remarks>
-internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T, long> timeMs, long graceMs) : RelationStep<T, T>(output)
+/// <summary>
+/// Drops the rows that are further behind the latest one of their task than the grace period, and announces that limit.
+/// </summary>
+/// <remarks>
+/// It waits for the slowest task that writes to its input, as windows do. The watermark is stored, so it never goes
+/// back.
+/// </remarks>
+internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T, long> timeMs, long graceMs)
+    : RelationStep<T, T>(output)
 {
     private TaskContext _context = null!;
     private RelationStore _store = null!;
@@ -101,7 +107,8 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 }
 
 /// <summary>Passes its rows on, and adds constant ones once, in the first task.</summary>
-internal sealed class ConstantRows<T>(RowOutput<T> output, string store, IReadOnlyList<T> rows) : RelationStep<T, T>(output)
+internal sealed class ConstantRows<T>(RowOutput<T> output, string store, IReadOnlyList<T> rows)
+    : RelationStep<T, T>(output)
 {
     private RelationStore _store = null!;
     private bool _mustEmitConstants;

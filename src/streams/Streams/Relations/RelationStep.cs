@@ -72,7 +72,8 @@ internal abstract class RelationSource<TKey, TValue, T>(RowOutput<T> output) : R
         }
         catch (Exception e) when (e is not StreamsException)
         {
-            // An error handler must not skip the record: some steps have applied its changes, and the others never would.
+            // An error handler must not skip the record: some steps have applied its changes, and the others never
+            // would.
             throw new StreamsException($"A change of a relation failed behind {Name}: {e.Message}", e);
         }
     }

@@ -52,7 +52,8 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     }
 
     /// <inheritdoc cref="RequireExactlyOnce"/>
-    public static RelationStore Open(TaskContext context, string name) => RequireExactlyOnce(context).Store<RelationStore>(name);
+    public static RelationStore Open(TaskContext context, string name) =>
+        RequireExactlyOnce(context).Store<RelationStore>(name);
 
     /// <exception cref="StreamsException">Records may be processed twice.</exception>
     public static TaskContext RequireExactlyOnce(TaskContext context)
@@ -112,7 +113,9 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         return true;
     }
 
-    /// <param name="replacedLength">The length of the value that the key had; it matters only for values with several chunks.</param>
+    /// <param name="replacedLength">
+    /// The length of the value that the key had; it matters only for values with several chunks.
+    /// </param>
     public void Write(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int replacedLength = 0)
     {
         var extraChunks = CountExtraChunks(value.Length);

@@ -5,8 +5,9 @@ namespace Milena.Streams;
 /// <summary>A sorted multiset of rows: a B+ tree whose pages are entries of a store.</summary>
 /// <remarks>
 /// It caches pages until <see cref="Save()"/> ends its life.
-/// A change reads and writes only the pages on its path, however large the group is, and the store needs no order. Empty pages are removed;
-/// others are not merged. Rows that the order does not tell apart are sorted by their bytes, so results do not depend on arrival.
+/// A change reads and writes only the pages on its path, however large the group is, and the store needs no order.
+/// Empty pages are removed; others are not merged. Rows that the order does not tell apart are sorted by their bytes,
+/// so results do not depend on arrival.
 /// </remarks>
 /// <param name="slot">Tells the trees of one group apart.</param>
 /// <param name="order">Null to sort by bytes only.</param>
@@ -25,7 +26,9 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>The estimated size of a row's objects in the cache.</summary>
     private const int CachedRowBytes = 128;
 
-    /// <summary>A scan caches no more pages than this, so that it can pass a group that is larger than the memory.</summary>
+    /// <summary>
+    /// A scan caches no more pages than this, so that it can pass a group that is larger than the memory.
+    /// </summary>
     private const int MaxScannedPages = 64;
 
     private RowPage<T>? _root;
@@ -92,7 +95,8 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
     /// <summary>The rows before the given one, in descending order.</summary>
     /// <param name="end">Null for all rows.</param>
-    public IEnumerable<StoredRow<T>> ScanBackBefore(StoredRow<T>? end = null) => ScanSubtree(Root, end, isReverse: true);
+    public IEnumerable<StoredRow<T>> ScanBackBefore(StoredRow<T>? end = null) =>
+        ScanSubtree(Root, end, isReverse: true);
 
     public void Save()
     {
@@ -198,7 +202,10 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         return changed;
     }
 
-    /// <summary>Moves half of a child's rows to a new page; only the last row if that was just added, so that rising rows leave full pages.</summary>
+    /// <summary>
+    /// Moves half of a child's rows to a new page; only the last row if that was just added, so that rising rows leave
+    /// full pages.
+    /// </summary>
     private void SplitChild(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
     {
         var splitIndex = ReferenceEquals(child.Rows[^1], added) ? child.Rows.Count - 1 : child.Rows.Count / 2;

@@ -11,12 +11,14 @@ internal sealed class FilterRows<T>(RowOutput<T> output, Func<T, bool> predicate
     }
 }
 
-internal sealed class MapRows<T, TResult>(RowOutput<TResult> output, Func<T, TResult> map) : RelationStep<T, TResult>(output)
+internal sealed class MapRows<T, TResult>(RowOutput<TResult> output, Func<T, TResult> map)
+    : RelationStep<T, TResult>(output)
 {
     public override void Change(T row, long count) => Output.Change(map(row), count);
 }
 
-internal sealed class FlatMapRows<T, TResult>(RowOutput<TResult> output, Func<T, IEnumerable<TResult>> map) : RelationStep<T, TResult>(output)
+internal sealed class FlatMapRows<T, TResult>(RowOutput<TResult> output, Func<T, IEnumerable<TResult>> map)
+    : RelationStep<T, TResult>(output)
 {
     public override void Change(T row, long count)
     {
@@ -51,7 +53,8 @@ internal sealed class ConcatRows<T>(RowOutput<T> output) : RelationStep<T, T>(ou
         return _inputs[^1];
     }
 
-    public override void Open(TaskContext context) => _inputs.RemoveAll(input => input.Partitions <= context.Id.Partition);
+    public override void Open(TaskContext context) =>
+        _inputs.RemoveAll(input => input.Partitions <= context.Id.Partition);
 
     public override void Change(T row, long count) => Output.Change(row, count);
 

@@ -21,7 +21,13 @@ internal sealed record TopRule<T>(IComparer<T> Order, long Limit, Ranking Rankin
 
 /// <summary>The first rows of each group. It keeps the others only if rows can be removed.</summary>
 internal sealed class TopRows<T, TResult>(
-    RowOutput<TResult> output, string store, GroupKey<T> key, ISerde<T> rows, bool isAppendOnly, TopRule<T> rule, Func<T, long, TResult> select)
+    RowOutput<TResult> output,
+    string store,
+    GroupKey<T> key,
+    ISerde<T> rows,
+    bool isAppendOnly,
+    TopRule<T> rule,
+    Func<T, long, TResult> select)
     : GroupedStep<T, TopRows<T, TResult>.Group, TResult>(output, store, key)
 {
     private readonly SerdeBytes<T> _rows = new(rows, "relation", isKey: false);
@@ -69,7 +75,9 @@ internal sealed class TopRows<T, TResult>(
         tree.Save();
     }
 
-    /// <param name="isFull">Whether the limit is reached, so that a row that sorts after the result is left out.</param>
+    /// <param name="isFull">
+    /// Whether the limit is reached, so that a row that sorts after the result is left out.
+    /// </param>
     private List<Ranked> RankTopRows(RowTree<T> tree, out bool isFull)
     {
         var ranked = new List<Ranked>();
@@ -90,7 +98,9 @@ internal sealed class TopRows<T, TResult>(
                 break;
             }
 
-            var copies = rule.Ranking == Ranking.RowNumber ? Math.Min(row.Count, rule.Limit - precedingRows) : row.Count;
+            var copies = rule.Ranking == Ranking.RowNumber
+                ? Math.Min(row.Count, rule.Limit - precedingRows)
+                : row.Count;
             if (!rule.ShowsRanks)
             {
                 ranked.Add(new Ranked(row, Rank: 0, copies));

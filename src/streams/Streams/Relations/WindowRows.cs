@@ -3,16 +3,25 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Computes a window function. Each row is stored with its values, and a flush computes those near the changed rows again.</summary>
+/// <summary>
+/// Computes a window function. Each row is stored with its values, and a flush computes those near the changed rows
+/// again.
+/// </summary>
 internal sealed class WindowRows<T, TValue, TResult>(
-    RowOutput<TResult> output, string store, GroupKey<T> key, ISerde<T> rows, RowWindow<T, TValue> window, Func<T, TValue, TResult> select)
+    RowOutput<TResult> output,
+    string store,
+    GroupKey<T> key,
+    ISerde<T> rows,
+    RowWindow<T, TValue> window,
+    Func<T, TValue, TResult> select)
     : GroupedStep<T, WindowRows<T, TValue, TResult>.Group, TResult>(output, store, key)
 {
     private readonly SerdeBytes<T> _rows = new(rows, "relation", isKey: false);
     private readonly SerdeBytes<TValue> _values = new(window.Values!, "relation", isKey: false);
     private readonly ArrayBufferWriter<byte> _valuesBuffer = new();
 
-    protected override Group Load(byte[] prefix, T first) => new(new RowTree<T>(Store, prefix, 0, _rows, window.Order) { CachesAll = true }, []);
+    protected override Group Load(byte[] prefix, T first) =>
+        new(new RowTree<T>(Store, prefix, 0, _rows, window.Order) { CachesAll = true }, []);
 
     protected override void Apply(Group group, T row, long count)
     {
@@ -44,7 +53,9 @@ internal sealed class WindowRows<T, TValue, TResult>(
     /// <summary>Removes the rows that no future change can affect or need.</summary>
     private void RemoveExpiredRows(RowTree<T> tree, Func<T, long> timeMs)
     {
-        var lastBeforeWatermark = tree.ScanFrom().TakeWhile(row => timeMs(tree.GetRow(row)) < WatermarkMs).LastOrDefault();
+        var lastBeforeWatermark = tree.ScanFrom()
+            .TakeWhile(row => timeMs(tree.GetRow(row)) < WatermarkMs)
+            .LastOrDefault();
         if (lastBeforeWatermark is null)
         {
             return;
@@ -59,7 +70,9 @@ internal sealed class WindowRows<T, TValue, TResult>(
         }
     }
 
-    /// <summary>Recomputes the rows that one change affects, and those of the next changes while the ranges touch.</summary>
+    /// <summary>
+    /// Recomputes the rows that one change affects, and those of the next changes while the ranges touch.
+    /// </summary>
     /// <returns>The index of the first changed row that is not handled yet.</returns>
     private int RecomputeAffectedRange(RowTree<T> tree, List<StoredRow<T>> changed, int next)
     {
@@ -88,7 +101,9 @@ internal sealed class WindowRows<T, TValue, TResult>(
                 isChanged = comparison == 0;
             }
 
-            var isAffected = isChanged || window.IsCumulative || IsInFrame(window.Preceding, tree, row, lastChanged, distance);
+            var isAffected = isChanged
+                || window.IsCumulative
+                || IsInFrame(window.Preceding, tree, row, lastChanged, distance);
             if (!isAffected)
             {
                 break;
@@ -110,7 +125,9 @@ internal sealed class WindowRows<T, TValue, TResult>(
 
         // Add the rows in the frame of the last affected row. They are only input to the computation.
         distance = 1;
-        while (hasMore && affectedEnd > affectedStart && IsInFrame(window.Following, tree, slice[affectedEnd - 1], laterRows.Current, distance))
+        while (hasMore
+            && affectedEnd > affectedStart
+            && IsInFrame(window.Following, tree, slice[affectedEnd - 1], laterRows.Current, distance))
         {
             distance += laterRows.Current.Count;
             slice.Add(laterRows.Current);
@@ -125,9 +142,14 @@ internal sealed class WindowRows<T, TValue, TResult>(
         return next;
     }
 
-    /// <summary>Finds the rows before a changed one that it affects, and before them those that their values need.</summary>
-    /// <returns>Both in order, the index of the first affected row, and for a cumulative window the row before all of them.</returns>
-    private (List<StoredRow<T>> Slice, int First, StoredRow<T>? Previous) CollectEarlierRows(RowTree<T> tree, StoredRow<T> changed)
+    /// <summary>
+    /// Finds the rows before a changed one that it affects, and before them those that their values need.
+    /// </summary>
+    /// <returns>
+    /// Both in order, the index of the first affected row, and for a cumulative window the row before all of them.
+    /// </returns>
+    private (List<StoredRow<T>> Slice, int First, StoredRow<T>? Previous) CollectEarlierRows(
+        RowTree<T> tree, StoredRow<T> changed)
     {
         var slice = new List<StoredRow<T>>();
         using var earlier = tree.ScanBackBefore(changed).GetEnumerator();
@@ -155,7 +177,8 @@ internal sealed class WindowRows<T, TValue, TResult>(
         return (slice, slice.Count - affectedCount, previous);
     }
 
-    private static bool IsInFrame(RowReach<T>? reach, RowTree<T> tree, StoredRow<T> row, StoredRow<T> other, long distance) =>
+    private static bool IsInFrame(
+        RowReach<T>? reach, RowTree<T> tree, StoredRow<T> row, StoredRow<T> other, long distance) =>
         reach?.Invoke(tree.GetRow(row), tree.GetRow(other), distance) == true;
 
     private void ComputeAndEmitValues(RowTree<T> tree, List<StoredRow<T>> slice, Range affected, StoredRow<T>? previous)

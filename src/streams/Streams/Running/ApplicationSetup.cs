@@ -7,7 +7,8 @@ using Milena.Platform;
 namespace Milena.Streams;
 
 /// <summary>What the parts of a running application share.</summary>
-internal sealed class ApplicationSetup(Topology topology, string applicationId, MilenaClient client, StreamsOptions options)
+internal sealed class ApplicationSetup(
+    Topology topology, string applicationId, MilenaClient client, StreamsOptions options)
 {
     private readonly IReadOnlyList<Subtopology> _subtopologies = Subtopology.SplitTopology(topology);
     private readonly ConcurrentDictionary<string, int> _subtopologyIds = new();
@@ -32,10 +33,13 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
     public StreamsOptions Options => options;
 
     /// <summary>How records of streams and tables are read.</summary>
-    public ConsumerOptions Reading { get; } = options.ExactlyOnce ? options.Consumer with { ReadCommitted = true } : options.Consumer;
+    public ConsumerOptions Reading { get; } = options.ExactlyOnce
+        ? options.Consumer with { ReadCommitted = true }
+        : options.Consumer;
 
     /// <summary>
-    /// How changelogs are read. Always read-committed, because another instance may already use transactions while this one does not.
+    /// How changelogs are read. Always read-committed, because another instance may already use transactions while this
+    /// one does not.
     /// </summary>
     public ConsumerOptions ReadingStores { get; } = new() { MaxBatchRecords = 200, ReadCommitted = true };
 
@@ -60,8 +64,8 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
     public IEnumerable<Subtopology> GlobalSubtopologies => _subtopologies.Where(subtopology => subtopology.IsGlobal);
 
     /// <summary>
-    /// A thread's producer options. With an instance id, the transactional id is the same after a restart, so that open transactions are aborted
-    /// without waiting for their timeout.
+    /// A thread's producer options. With an instance id, the transactional id is the same after a restart, so that open
+    /// transactions are aborted without waiting for their timeout.
     /// </summary>
     public ProducerOptions GetProducerOptions(int thread)
     {
@@ -70,11 +74,15 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
             return options.Producer;
         }
 
-        return options.Producer with { TransactionalId = $"{applicationId}-{options.InstanceId ?? Instance}-{thread + 1}" };
+        return options.Producer with
+        {
+            TransactionalId = $"{applicationId}-{options.InstanceId ?? Instance}-{thread + 1}",
+        };
     }
 
     /// <summary>Whether a subtopology has stores with changelog topics.</summary>
-    public bool HasState(Subtopology subtopology) => subtopology.Stores.Any(store => topology.Stores[store] is { IsLogged: true, IsGlobal: false });
+    public bool HasState(Subtopology subtopology) =>
+        subtopology.Stores.Any(store => topology.Stores[store] is { IsLogged: true, IsGlobal: false });
 
     /// <summary>The topics that a subtopology reads, of those that exist.</summary>
     public IEnumerable<string> GetSourceTopics(Subtopology subtopology, IEnumerable<string> existing) =>
@@ -82,14 +90,17 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
 
     /// <summary>The task that reads a partition.</summary>
     /// <exception cref="StreamsException">Several sources read the partition's topic.</exception>
-    public TaskId GetTaskId(TopicPartition partition) => new(_subtopologyIds.GetOrAdd(partition.Topic, FindSubtopologyId), partition.Partition);
+    public TaskId GetTaskId(TopicPartition partition) =>
+        new(_subtopologyIds.GetOrAdd(partition.Topic, FindSubtopologyId), partition.Partition);
 
     /// <exception cref="StreamsException">Several sources read one of the topics.</exception>
     public void CheckSources(IEnumerable<string> topics)
     {
         foreach (var topic in topics)
         {
-            var sources = Subtopologies.SelectMany(subtopology => subtopology.Sources).Where(source => source.Reads(topic, Names)).ToList();
+            var sources = Subtopologies.SelectMany(subtopology => subtopology.Sources)
+                .Where(source => source.Reads(topic, Names))
+                .ToList();
             if (sources.Count > 1)
             {
                 throw new StreamsException(

@@ -4,12 +4,14 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Disables broker retention for the changelogs of windows, sessions and joins, because the brokers' clock does not show what a store still needs.
+/// Disables broker retention for the changelogs of windows, sessions and joins, because the brokers' clock does not
+/// show what a store still needs.
 /// </summary>
 /// <remarks><see cref="ProcessedRecords"/> deletes their records instead, by stream time.</remarks>
 internal static partial class ChangelogRetention
 {
-    private static readonly KeyValuePair<string, string>[] UnlimitedRetention = [new("retention.ms", "-1"), new("retention.bytes", "-1")];
+    private static readonly KeyValuePair<string, string>[] UnlimitedRetention =
+        [new("retention.ms", "-1"), new("retention.bytes", "-1")];
 
     /// <summary>The settings of a store's changelog topic. If a name occurs twice, the later value applies.</summary>
     public static IEnumerable<KeyValuePair<string, string>> GetTopicSettings(StoreDefinition store)
@@ -28,11 +30,16 @@ internal static partial class ChangelogRetention
         ];
     }
 
-    /// <summary>Removes the retention limits from topics that an earlier version or Kafka Streams created. A rejection is logged.</summary>
+    /// <summary>
+    /// Removes the retention limits from topics that an earlier version or Kafka Streams created. A rejection is
+    /// logged.
+    /// </summary>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
-    public static async Task RemoveLimitsAsync(ApplicationSetup setup, IReadOnlyCollection<string> existing, CancellationToken cancellation)
+    public static async Task RemoveLimitsAsync(
+        ApplicationSetup setup, IReadOnlyCollection<string> existing, CancellationToken cancellation)
     {
-        var stores = setup.Topology.Stores.Values.Where(store => store.IsPurged && existing.Contains(setup.Names.GetChangelogTopic(store.Name)))
+        var stores = setup.Topology.Stores.Values.Where(
+            store => store.IsPurged && existing.Contains(setup.Names.GetChangelogTopic(store.Name)))
             .ToDictionary(store => ConfigResource.Topic(setup.Names.GetChangelogTopic(store.Name)));
         if (stores.Count == 0)
         {

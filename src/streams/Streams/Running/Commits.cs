@@ -6,7 +6,9 @@ namespace Milena.Streams;
 /// <summary>Writes the buffered output of one thread's tasks, and commits their offsets.</summary>
 internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, ProcessedRecords processed)
 {
-    /// <summary>How often to poll for finished service calls. Polling is needed because retries are scheduled by the clock.</summary>
+    /// <summary>
+    /// How often to poll for finished service calls. Polling is needed because retries are scheduled by the clock.
+    /// </summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     private long _committedAt = setup.Options.Time.GetTimestamp();
@@ -16,11 +18,15 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     /// <summary>Called before the first task processes anything.</summary>
     public virtual Task BeginAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    /// <summary>Called before a task processes a record, if state changes are written at once instead of at a commit.</summary>
+    /// <summary>
+    /// Called before a task processes a record, if state changes are written at once instead of at a commit.
+    /// </summary>
     /// <exception cref="TasksTakenException">The task may now belong to another instance.</exception>
     public virtual ValueTask EnsureAsync() => ValueTask.CompletedTask;
 
-    /// <summary>Waits until the task may write more, and writes the changes of its stores where too many wait.</summary>
+    /// <summary>
+    /// Waits until the task may write more, and writes the changes of its stores where too many wait.
+    /// </summary>
     public async Task EnsureCapacityAsync(RunningTask running)
     {
         if (output.IsFull)
@@ -40,24 +46,30 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     public async Task CommitAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending = null)
     {
         await CommitNowAsync(all, ending);
-        // The interval begins after the commit. Otherwise a commit that outlasts it would be due again after one record.
+        // The interval begins after the commit. Otherwise a commit that outlasts it would be due again after one
+        // record.
         _committedAt = setup.Options.Time.GetTimestamp();
     }
 
     /// <summary>
-    /// Commits single tasks between the usual commits: those that have waited for their calls, and those whose offsets other tasks need to advance
-    /// their watermarks.
+    /// Commits single tasks between the usual commits: those that have waited for their calls, and those whose offsets
+    /// other tasks need to advance their watermarks.
     /// </summary>
     public virtual Task ReportAsync(IReadOnlyCollection<RunningTask> all) => Task.CompletedTask;
 
-    /// <summary>Discards the output since the last commit, as far as possible. Call it when the thread has lost all its tasks.</summary>
+    /// <summary>
+    /// Discards the output since the last commit, as far as possible. Call it when the thread has lost all its tasks.
+    /// </summary>
     public virtual Task DropAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    protected abstract Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending);
+    protected abstract Task CommitNowAsync(
+        IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending);
 
     protected abstract Task WriteAsync(List<RunningTask> tasks);
 
-    /// <summary>Waits for the service calls of the tasks, and then for those that their held-back updates cause.</summary>
+    /// <summary>
+    /// Waits for the service calls of the tasks, and then for those that their held-back updates cause.
+    /// </summary>
     /// <returns>False if some have not ended in time.</returns>
     protected async Task<bool> TryFinishCallsAsync(List<RunningTask> tasks, TimeSpan timeout)
     {
@@ -88,7 +100,8 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
         return false;
     }
 
-    protected void OnCommitted(IReadOnlyCollection<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
+    protected void OnCommitted(
+        IReadOnlyCollection<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
         foreach (var task in tasks)
         {

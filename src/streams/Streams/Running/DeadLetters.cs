@@ -5,7 +5,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Writes skipped records unchanged to the dead letter topic, with headers that describe the error. The header names are those of Kafka Streams.
+/// Writes skipped records unchanged to the dead letter topic, with headers that describe the error. The header names
+/// are those of Kafka Streams.
 /// </summary>
 internal static class DeadLetters
 {
@@ -28,8 +29,12 @@ internal static class DeadLetters
             CreateHeader("__streams.errors.offset", record.Offset.ToString(CultureInfo.InvariantCulture)),
         ];
         // The next commit waits for it, and fails if it cannot be written.
-        producer.PostAsync(topic, record.Key, record.Value, headers, timestamp: record.Timestamp).AsTask().GetAwaiter().GetResult();
+        producer.PostAsync(topic, record.Key, record.Value, headers, timestamp: record.Timestamp)
+            .AsTask()
+            .GetAwaiter()
+            .GetResult();
     }
 
-    private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));
+    private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>
+        new(name, Encoding.UTF8.GetBytes(value));
 }

@@ -1,17 +1,24 @@
 namespace Milena.Streams;
 
-/// <summary>The earliest timestamp in a range of offsets that grows at its end and shrinks at its start. No I/O.</summary>
+/// <summary>
+/// The earliest timestamp in a range of offsets that grows at its end and shrinks at its start. No I/O.
+/// </summary>
 internal sealed class EarliestTimes
 {
     /// <summary>Records of one block share an entry, which bounds the memory.</summary>
     private const int BlockRecords = 1024;
 
-    /// <summary>Both members ascend. An entry's time is the earliest from the previous entry's offset to the end of the range.</summary>
+    /// <summary>
+    /// Both members ascend. An entry's time is the earliest from the previous entry's offset to the end of the range.
+    /// </summary>
     private readonly List<(long LastOffset, long TimeMs)> _entries = [];
 
     public long EndOffset { get; private set; }
 
-    /// <summary>May be that of a removed record in the block of the first offset. <see cref="long.MaxValue"/> if the range has no record.</summary>
+    /// <summary>
+    /// May be that of a removed record in the block of the first offset. <see cref="long.MaxValue"/> if the range has
+    /// no record.
+    /// </summary>
     public long EarliestMs => _entries.Count == 0 ? long.MaxValue : _entries[0].TimeMs;
 
     public void Add(long offset, long timeMs)

@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Decides whether a task waits for partitions without buffered records. Their next record may be earlier than the buffered ones.</summary>
+/// <summary>
+/// Decides whether a task waits for partitions without buffered records. Their next record may be earlier than the
+/// buffered ones.
+/// </summary>
 /// <param name="maxIdle">As <see cref="StreamsOptions.MaxTaskIdle"/>.</param>
 internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
 {
@@ -35,7 +38,8 @@ internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
             }
             else if (maxIdle > TimeSpan.Zero)
             {
-                // Start the timer even if the task already waits for another partition, so that the waits run concurrently.
+                // Start the timer even if the task already waits for another partition, so that the waits run
+                // concurrently.
                 _idleSince.TryAdd(queue.Partition, time.GetTimestamp());
                 mayProceed &= time.GetElapsedTime(_idleSince[queue.Partition]) >= maxIdle;
             }

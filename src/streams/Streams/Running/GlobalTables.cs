@@ -10,7 +10,8 @@ internal sealed class GlobalTables(ApplicationSetup setup)
 
     private StreamTask? _task;
 
-    public IReadOnlyDictionary<string, IStateStore> Stores => _task?.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value) ?? [];
+    public IReadOnlyDictionary<string, IStateStore> Stores =>
+        _task?.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value) ?? [];
 
     /// <summary>Reads the topics from their beginning, and continues until it is cancelled.</summary>
     /// <param name="caughtUp">Completed when all is read that was there at the start.</param>
@@ -24,11 +25,17 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         }
 
         var context = new TaskContext(
-            setup.ApplicationId, new TaskId(-1, 0), NoOutput.Instance, setup.Options.Time, new Dictionary<string, IStateStore>(), setup.Dropped);
+            setup.ApplicationId,
+            new TaskId(-1, 0),
+            NoOutput.Instance,
+            setup.Options.Time,
+            new Dictionary<string, IStateStore>(),
+            setup.Dropped);
         var errors = new ErrorHandling(setup.Options.OnUnreadable, setup.Options.OnUnprocessed, _ => { });
         _task = new StreamTask(setup.Topology, nodes, context, errors);
         _task.Open();
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.Reading with { OffsetReset = OffsetReset.Earliest });
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
+            null, setup.Reading with { OffsetReset = OffsetReset.Earliest });
         var topicNames = nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics).Distinct().ToList();
         var partitions = await ListPartitionsAsync(topicNames, stopping);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, stopping);
@@ -41,7 +48,9 @@ internal sealed class GlobalTables(ApplicationSetup setup)
             if (lagging.Count > 0)
             {
                 var finished = consumer.Assignment
-                    .Where(partition => lagging.Contains(partition) && consumer.Position(partition) >= endOffsets[partition])
+                    .Where(
+                        partition =>
+                            lagging.Contains(partition) && consumer.Position(partition) >= endOffsets[partition])
                     .ToList();
                 lagging.ExceptWith(finished);
             }
@@ -66,7 +75,8 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         var topics = await setup.Client.Admin.DescribeTopicsAsync(topicNames, cancellation: stopping);
         topics.ThrowIfFailed();
         return topics.Values
-            .SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)))
+            .SelectMany(
+                topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)))
             .ToList();
     }
 
@@ -92,17 +102,21 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         }
     }
 
-    /// <summary>Global tables write nothing: they have no child steps, and their source topic is their changelog.</summary>
+    /// <summary>
+    /// Global tables write nothing: they have no child steps, and their source topic is their changelog.
+    /// </summary>
     private sealed class NoOutput : IOutput
     {
         public static NoOutput Instance { get; } = new();
 
         public int PartitionsOf(string topic) => throw new NotSupportedException();
 
-        public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
+        public void Send<TKey, TValue>(
+            string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values) =>
             throw new NotSupportedException();
 
-        public void Log(string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
+        public void Log(
+            string topic, int partition, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs,
             IReadOnlyList<KeyValuePair<string, byte[]?>> headers) => throw new NotSupportedException();
     }
 }

@@ -4,13 +4,17 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Waits for an application's source topics, and creates its internal topics with matching partition counts.</summary>
+/// <summary>
+/// Waits for an application's source topics, and creates its internal topics with matching partition counts.
+/// </summary>
 /// <remarks>
-/// The partition count of an internal topic determines where a key's state and pending records are. So partitions are added only if no key can move.
+/// The partition count of an internal topic determines where a key's state and pending records are. So partitions are
+/// added only if no key can move.
 /// </remarks>
 internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposable
 {
-    private const string ResetAdvice = "Stop all instances of the application, delete its topics and offsets, and start it again.";
+    private const string ResetAdvice =
+        "Stop all instances of the application, delete its topics and offsets, and start it again.";
 
     private static readonly TimeSpan MissingTopicPollInterval = TimeSpan.FromSeconds(1);
 
@@ -23,15 +27,17 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     private readonly HashSet<string> _knownInternalTopics = [];
 
     /// <summary>
-    /// Called before a thread starts. The first call waits until all source topics exist; later calls continue with those that remain.
+    /// Called before a thread starts. The first call waits until all source topics exist; later calls continue with
+    /// those that remain.
     /// </summary>
     /// <exception cref="StreamsException">
-    /// Joined topics have different partition counts, the source of a stateful subtopology has changed its partition count, an internal topic was
-    /// deleted, or two sources read the same topic.
+    /// Joined topics have different partition counts, the source of a stateful subtopology has changed its partition
+    /// count, an internal topic was deleted, or two sources read the same topic.
     /// </exception>
     public async Task PrepareAsync(CancellationToken cancellation)
     {
-        var partitions = await CountSourcePartitionsAsync(waitsForMissing: _knownPartitionCounts.Count == 0, cancellation);
+        var partitions =
+            await CountSourcePartitionsAsync(waitsForMissing: _knownPartitionCounts.Count == 0, cancellation);
         setup.CheckSources(partitions.Keys);
         await ReconcileAsync(partitions, cancellation);
     }
@@ -48,8 +54,12 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     public void Dispose() => _mutex.Dispose();
 
     /// <param name="settings">If a name occurs twice, the later value applies.</param>
-    private static NewTopic DefineTopic(string name, int partitions, int? replicas, params IEnumerable<KeyValuePair<string, string>> settings) =>
-        new(name, partitions, replicas) { Configs = settings.Reverse().DistinctBy(setting => setting.Key).ToDictionary() };
+    private static NewTopic DefineTopic(
+        string name, int partitions, int? replicas, params IEnumerable<KeyValuePair<string, string>> settings) =>
+        new(name, partitions, replicas)
+        {
+            Configs = settings.Reverse().DistinctBy(setting => setting.Key).ToDictionary(),
+        };
 
     private async Task ReconcileAsync(IReadOnlyDictionary<string, int> sourcePartitions, CancellationToken cancellation)
     {
@@ -80,11 +90,14 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             }
 
             await CreateMissingTopicsAsync([.. topics.Where(topic => !existing.ContainsKey(topic.Name))], cancellation);
-            await AddPartitionsAsync([.. resized.Where(topic => existing[topic.Name] < topic.Partitions)], cancellation);
-            await ChangelogRetention.RemoveLimitsAsync(setup, [.. existing.Keys.Except(_knownInternalTopics)], cancellation);
+            await AddPartitionsAsync(
+                [.. resized.Where(topic => existing[topic.Name] < topic.Partitions)], cancellation);
+            await ChangelogRetention.RemoveLimitsAsync(
+                setup, [.. existing.Keys.Except(_knownInternalTopics)], cancellation);
             _knownInternalTopics.UnionWith(topics.Select(topic => topic.Name));
             // Remember the counts of deleted topics too, because a topic may be created again with another count.
-            _knownPartitionCounts = partitions.Concat(_knownPartitionCounts.Where(topic => !partitions.ContainsKey(topic.Key))).ToDictionary();
+            _knownPartitionCounts = partitions.Concat(
+                _knownPartitionCounts.Where(topic => !partitions.ContainsKey(topic.Key))).ToDictionary();
         }
         finally
         {
@@ -92,14 +105,16 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    private async Task<Dictionary<string, int>> CountSourcePartitionsAsync(bool waitsForMissing, CancellationToken cancellation)
+    private async Task<Dictionary<string, int>> CountSourcePartitionsAsync(
+        bool waitsForMissing, CancellationToken cancellation)
     {
         var needed = setup.Topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
             .Where(topic => !setup.Topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
         for (var isFirst = true; ; isFirst = false)
         {
             var found = await setup.Client.Admin.DescribeTopicsAsync(needed, cancellation: cancellation);
-            if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } error)
+            if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition)
+                is { } error)
             {
                 throw error;
             }
@@ -130,7 +145,9 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             }
 
             var allTopics = await setup.Client.Admin.ListTopicsAsync(cancellation: cancellation);
-            var names = allTopics.Select(topic => topic.Name).Where(name => setup.Names.Matches(pattern, name)).ToList();
+            var names = allTopics.Select(topic => topic.Name)
+                .Where(name => setup.Names.Matches(pattern, name))
+                .ToList();
             var described = await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
             foreach (var (name, topic) in described.Values)
             {
@@ -151,8 +168,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     }
 
     /// <summary>
-    /// Gives a repartition topic the partition count of the topics that it is joined with, or else of its source topics. It keeps
-    /// that count when they grow.
+    /// Gives a repartition topic the partition count of the topics that it is joined with, or else of its source
+    /// topics. It keeps that count when they grow.
     /// </summary>
     private void AddRepartitionCounts(Dictionary<string, int> partitions, Dictionary<string, int> existing)
     {
@@ -161,7 +178,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         {
             var name = setup.Names.ResolveTopic(topic);
             var wanted = setup.Topology.InternalTopics[topic];
-            var hasCount = existing.TryGetValue(name, out var count) || _knownPartitionCounts.TryGetValue(name, out count);
+            var hasCount = existing.TryGetValue(name, out var count)
+                || _knownPartitionCounts.TryGetValue(name, out count);
             if (hasCount && wanted is not null && count != wanted)
             {
                 throw new StreamsException(
@@ -210,7 +228,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             return joinedTopics.Max(name => partitions[name]);
         }
 
-        var inputTopics = FindWriters(topic).SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys));
+        var inputTopics = FindWriters(topic)
+            .SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys));
         return inputTopics.Select(name => partitions[name]).DefaultIfEmpty(1).Max();
     }
 
@@ -218,7 +237,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         FindSources(sourceNames).SelectMany(source => source.Topics).Select(setup.Names.ResolveTopic);
 
     private IEnumerable<Subtopology> FindWriters(string topic) =>
-        setup.Subtopologies.Where(subtopology => subtopology.Nodes.Any(node => node is SinkDefinition sink && sink.Topic == topic));
+        setup.Subtopologies.Where(
+            subtopology => subtopology.Nodes.Any(node => node is SinkDefinition sink && sink.Topic == topic));
 
     private IEnumerable<SourceDefinition> FindSources(IReadOnlySet<string> names) =>
         setup.Topology.Nodes.OfType<SourceDefinition>().Where(source => names.Contains(source.Name));
@@ -248,12 +268,19 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     }
 
     private NewTopic DefineRepartitionTopic(string topic, int partitions) => DefineTopic(
-        setup.Names.ResolveTopic(topic), partitions, setup.Options.ReplicationFactor, new("cleanup.policy", "delete"), new("retention.ms", "-1"),
+        setup.Names.ResolveTopic(topic),
+        partitions,
+        setup.Options.ReplicationFactor,
+        new("cleanup.policy", "delete"),
+        new("retention.ms", "-1"),
         new("segment.bytes", "52428800"));
 
     private IEnumerable<NewTopic> DefineChangelogTopics(Subtopology subtopology, Dictionary<string, int> partitions)
     {
-        var taskCount = setup.GetSourceTopics(subtopology, partitions.Keys).Select(topic => partitions[topic]).DefaultIfEmpty(0).Max();
+        var taskCount = setup.GetSourceTopics(subtopology, partitions.Keys)
+            .Select(topic => partitions[topic])
+            .DefaultIfEmpty(0)
+            .Max();
         if (taskCount == 0)
         {
             yield break;
@@ -262,7 +289,11 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         var stores = subtopology.Stores.Select(name => setup.Topology.Stores[name]);
         foreach (var store in stores.Where(store => store is { IsLogged: true, IsGlobal: false }))
         {
-            yield return DefineTopic(setup.Names.GetChangelogTopic(store.Name), taskCount, setup.Options.ReplicationFactor, ChangelogRetention.GetTopicSettings(store));
+            yield return DefineTopic(
+                setup.Names.GetChangelogTopic(store.Name),
+                taskCount,
+                setup.Options.ReplicationFactor,
+                ChangelogRetention.GetTopicSettings(store));
         }
     }
 
@@ -271,7 +302,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// </exception>
     private void CheckStatefulSourcesUnchanged(Dictionary<string, int> partitions)
     {
-        foreach (var topic in setup.Subtopologies.Where(setup.HasState).SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys)))
+        foreach (var topic in setup.Subtopologies.Where(setup.HasState)
+            .SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys)))
         {
             if (_knownPartitionCounts.TryGetValue(topic, out var before) && before != partitions[topic])
             {
@@ -280,17 +312,27 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    /// <summary>A changelog may grow only for a topic that the application has not read yet, such as a new topic that matches a pattern.</summary>
+    /// <summary>
+    /// A changelog may grow only for a topic that the application has not read yet, such as a new topic that matches a
+    /// pattern.
+    /// </summary>
     private async Task CheckChangelogMayGrowAsync(
-        Subtopology subtopology, NewTopic changelog, int existingCount, Dictionary<string, int> partitions, CancellationToken cancellation)
+        Subtopology subtopology,
+        NewTopic changelog,
+        int existingCount,
+        Dictionary<string, int> partitions,
+        CancellationToken cancellation)
     {
         if (changelog.Partitions < existingCount)
         {
-            // A source topic with more partitions may have been deleted. That is ruled out only at the start and without patterns,
-            // when all sources exist.
+            // A source topic with more partitions may have been deleted. That is ruled out only at the start and
+            // without patterns, when all sources exist.
             if (_knownPartitionCounts.Count == 0 && subtopology.Sources.All(source => source.Pattern is null))
             {
-                throw CreatePartitionCountError(string.Join(" or ", setup.GetSourceTopics(subtopology, partitions.Keys)), changelog.Partitions!.Value, existingCount);
+                throw CreatePartitionCountError(
+                    string.Join(" or ", setup.GetSourceTopics(subtopology, partitions.Keys)),
+                    changelog.Partitions!.Value,
+                    existingCount);
             }
 
             return;
@@ -300,7 +342,9 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         var committedTopics = offsets.Keys.Select(partition => partition.Topic).ToHashSet();
         foreach (var topic in setup.GetSourceTopics(subtopology, partitions.Keys))
         {
-            var mayHaveBeenRead = committedTopics.Count == 0 || committedTopics.Contains(topic) || _knownInternalTopics.Contains(topic);
+            var mayHaveBeenRead = committedTopics.Count == 0
+                || committedTopics.Contains(topic)
+                || _knownInternalTopics.Contains(topic);
             if (partitions[topic] > existingCount && mayHaveBeenRead)
             {
                 throw CreatePartitionCountError(topic, partitions[topic], existingCount);
@@ -314,7 +358,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private async Task CreateMissingTopicsAsync(List<NewTopic> topics, CancellationToken cancellation)
     {
-        // Check with a validate-only create whether a missing topic was deleted. The controller knows a new topic even if a broker does not yet.
+        // Check with a validate-only create whether a missing topic was deleted. The controller knows a new topic even
+        // if a broker does not yet.
         var known = topics.Where(topic => _knownInternalTopics.Contains(topic.Name)).ToList();
         var validation = await setup.Client.Admin.CreateTopicsAsync(known, validateOnly: true, cancellation);
         if (validation.Succeeded.FirstOrDefault() is { } deletedTopic)
@@ -343,6 +388,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} waits for topics that do not exist: {Topics}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} waits for topics that do not exist: {Topics}")]
     private static partial void Waiting(ILogger logger, string application, string topics);
 }

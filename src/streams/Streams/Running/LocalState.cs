@@ -5,14 +5,20 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Saves the stores of cleanly closed tasks on the local disk, so that the next start restores only the later changes.</summary>
-/// <remarks>The changelog remains the source of truth. An error here is only logged, and costs just the time for a full restore.</remarks>
+/// <summary>
+/// Saves the stores of cleanly closed tasks on the local disk, so that the next start restores only the later changes.
+/// </summary>
+/// <remarks>
+/// The changelog remains the source of truth. An error here is only logged, and costs just the time for a full restore.
+/// </remarks>
 internal sealed partial class LocalState(ApplicationSetup setup)
 {
     /// <summary>How long a closing task waits for the end offsets of its changelogs.</summary>
     private static readonly TimeSpan EndOffsetsTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).</summary>
+    /// <summary>
+    /// How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).
+    /// </summary>
     private static readonly TimeSpan CleanupDelay = TimeSpan.FromMinutes(10);
 
     /// <summary>Null if no state is saved.</summary>
@@ -38,12 +44,17 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         }
     }
 
-    /// <summary>Loads a task's stores from the local disk if their changelogs can continue from there, and records the offsets in the task.</summary>
+    /// <summary>
+    /// Loads a task's stores from the local disk if their changelogs can continue from there, and records the offsets
+    /// in the task.
+    /// </summary>
     /// <param name="starts">Where the changelogs begin.</param>
     /// <param name="ends">Where they end.</param>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task LoadAsync(
-        ThreadTask task, IReadOnlyDictionary<TopicPartition, long> starts, IReadOnlyDictionary<TopicPartition, long> ends,
+        ThreadTask task,
+        IReadOnlyDictionary<TopicPartition, long> starts,
+        IReadOnlyDictionary<TopicPartition, long> ends,
         CancellationToken cancellation)
     {
         var stores = GetPersistentStores(task);
@@ -52,7 +63,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
             return;
         }
 
-        var topics = await setup.Client.Admin.DescribeTopicsAsync([.. stores.Keys.Select(partition => partition.Topic)], cancellation: cancellation);
+        var topics = await setup.Client.Admin.DescribeTopicsAsync(
+            [.. stores.Keys.Select(partition => partition.Topic)], cancellation: cancellation);
         foreach (var (partition, store) in stores)
         {
             var topicId = topics[partition.Topic].Id;
@@ -89,11 +101,12 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     }
 
     /// <summary>
-    /// Finds the changelog offsets that the stores of the given tasks correspond to. The tasks must have just committed, and
-    /// must process nothing more.
+    /// Finds the changelog offsets that the stores of the given tasks correspond to. The tasks must have just
+    /// committed, and must process nothing more.
     /// </summary>
     /// <returns>The positions by changelog partition, without stores that cannot be saved.</returns>
-    public async Task<Dictionary<TopicPartition, StoreCheckpoint>> CreateCheckpointsAsync(IEnumerable<ThreadTask> tasks, MembershipCheck membership)
+    public async Task<Dictionary<TopicPartition, StoreCheckpoint>> CreateCheckpointsAsync(
+        IEnumerable<ThreadTask> tasks, MembershipCheck membership)
     {
         var topicIds = tasks.SelectMany(task => task.TopicIds).ToDictionary();
         if (topicIds.Count == 0)
@@ -106,10 +119,13 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         {
             var now = setup.Options.Time.GetUtcNow();
             var ends =
-                await setup.Client.Admin.ListOffsetsAsync(topicIds.ToDictionary(id => id.Key, _ => OffsetSpec.Latest), cancellation: timeout.Token);
-            // Check the membership after reading the offsets: if the thread is still a member, no other instance has written to these changelogs.
+                await setup.Client.Admin.ListOffsetsAsync(
+                    topicIds.ToDictionary(id => id.Key, _ => OffsetSpec.Latest), cancellation: timeout.Token);
+            // Check the membership after reading the offsets: if the thread is still a member, no other instance has
+            // written to these changelogs.
             await membership.QueryMembershipAsync(timeout.Token);
-            return topicIds.ToDictionary(id => id.Key, id => new StoreCheckpoint(id.Value, ends[id.Key].Offset ?? -1, now));
+            return topicIds.ToDictionary(
+                id => id.Key, id => new StoreCheckpoint(id.Value, ends[id.Key].Offset ?? -1, now));
         }
         catch (Exception e) when (e is ClientException or TasksTakenException or OperationCanceledException)
         {
@@ -134,7 +150,9 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         }
     }
 
-    /// <summary>Periodically deletes the state of tasks that have not returned to this instance, until cancelled.</summary>
+    /// <summary>
+    /// Periodically deletes the state of tasks that have not returned to this instance, until cancelled.
+    /// </summary>
     /// <param name="hasItsTasks">Whether this instance's tasks have loaded their local state.</param>
     public async Task CleanUpAsync(Func<bool> hasItsTasks, CancellationToken stopping)
     {
@@ -174,7 +192,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     }
 
     /// <summary>
-    /// Whether a topic still has all tombstones written since a time. Only half of their retention counts, to leave time for reading the topic.
+    /// Whether a topic still has all tombstones written since a time. Only half of their retention counts, to leave
+    /// time for reading the topic.
     /// </summary>
     private async Task<bool> HasTombstonesSinceAsync(string topic, DateTimeOffset time, CancellationToken cancellation)
     {

@@ -6,7 +6,8 @@ namespace Milena.Streams;
 
 /// <summary>Reads the timestamps of the records that a task has yet to read, to find the earliest.</summary>
 /// <remarks>
-/// Writers report only how far they are now. Without the timestamps, a task that is far behind would keep all windows open until it has caught up.
+/// Writers report only how far they are now. Without the timestamps, a task that is far behind would keep all windows
+/// open until it has caught up.
 /// </remarks>
 internal sealed class Lookahead : IAsyncDisposable
 {
@@ -27,7 +28,8 @@ internal sealed class Lookahead : IAsyncDisposable
     /// <summary>An entry ends with the task of its watermark.</summary>
     private readonly ConditionalWeakTable<Watermark, EarliestTimes> _times = [];
 
-    public Lookahead(MilenaClient client, ConsumerOptions reading) => _consumer = client.CreateConsumer(null, reading, _bytes, _bytes);
+    public Lookahead(MilenaClient client, ConsumerOptions reading) =>
+        _consumer = client.CreateConsumer(null, reading, _bytes, _bytes);
 
     /// <summary>Reads each record once, however often it is called.</summary>
     /// <returns>The earliest timestamp up to the end offset, for the tasks that are far from that end.</returns>
@@ -35,7 +37,9 @@ internal sealed class Lookahead : IAsyncDisposable
         IEnumerable<(HeldWatermark Held, long EndOffset)> ranges, CancellationToken cancellation)
     {
         var lagging = ranges.Where(range => range.EndOffset - range.Held.DoneOffset >= MinLag)
-            .Select(range => (range.Held, range.EndOffset, Times: _times.GetValue(range.Held.Watermark, _ => new EarliestTimes())))
+            .Select(
+                range => (range.Held, range.EndOffset,
+                    Times: _times.GetValue(range.Held.Watermark, _ => new EarliestTimes())))
             .ToList();
         try
         {
@@ -61,7 +65,8 @@ internal sealed class Lookahead : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _consumer.DisposeAsync();
 
-    private async Task ReadTimestampsAsync(TopicPartition partition, EarliestTimes times, long endOffset, CancellationToken cancellation)
+    private async Task ReadTimestampsAsync(
+        TopicPartition partition, EarliestTimes times, long endOffset, CancellationToken cancellation)
     {
         var startOffsets = await _consumer.BeginningOffsetsAsync([partition], cancellation);
         times.SkipTo(startOffsets[partition]);

@@ -5,12 +5,19 @@ namespace Milena.Streams;
 /// <summary>The group has given a thread's tasks to other members. The thread restarts as a new member.</summary>
 internal sealed class TasksTakenException(string message) : StreamsException(message);
 
-/// <summary>Keeps a thread from writing state after its tasks may have moved, because it would overwrite newer state.</summary>
-/// <remarks>This can happen if the process was paused, or has lost the group coordinator but still reaches other brokers.</remarks>
+/// <summary>
+/// Keeps a thread from writing state after its tasks may have moved, because it would overwrite newer state.
+/// </summary>
+/// <remarks>
+/// This can happen if the process was paused, or has lost the group coordinator but still reaches other brokers.
+/// </remarks>
 /// <param name="memberId">Returns the thread's member id.</param>
 internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memberId)
 {
-    /// <summary>How long a confirmed membership is trusted. The rest of the session timeout is a margin for writes that are in flight.</summary>
+    /// <summary>
+    /// How long a confirmed membership is trusted. The rest of the session timeout is a margin for writes that are in
+    /// flight.
+    /// </summary>
     private readonly TimeSpan _trustPeriod = setup.Options.Consumer.SessionTimeout * 3 / 4;
 
     private Moment _confirmedAt = Moment.Now(setup.Options.Time);
@@ -19,7 +26,9 @@ internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memb
     /// <param name="sentAt">When that was sent.</param>
     public void Confirm(Moment sentAt) => _confirmedAt = sentAt;
 
-    /// <summary>Called before state is written. Asks the group only if the membership has not been confirmed recently.</summary>
+    /// <summary>
+    /// Called before state is written. Asks the group only if the membership has not been confirmed recently.
+    /// </summary>
     /// <exception cref="TasksTakenException">The thread is no longer a member.</exception>
     /// <exception cref="ClientException">The group does not respond.</exception>
     public async ValueTask EnsureMembershipAsync()
@@ -47,7 +56,9 @@ internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memb
     }
 }
 
-/// <summary>A time on both clocks, because the monotonic clock stops while a machine sleeps, and the wall clock can be set.</summary>
+/// <summary>
+/// A time on both clocks, because the monotonic clock stops while a machine sleeps, and the wall clock can be set.
+/// </summary>
 internal readonly record struct Moment(long Timestamp, DateTimeOffset Utc)
 {
     public static Moment Now(TimeProvider time) => new(time.GetTimestamp(), time.GetUtcNow());

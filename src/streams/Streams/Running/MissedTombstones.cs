@@ -5,27 +5,42 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Compaction has removed tombstones that a task may not have read. The thread restarts, and its tasks repair their tables.</summary>
+/// <summary>
+/// Compaction has removed tombstones that a task may not have read. The thread restarts, and its tasks repair their
+/// tables.
+/// </summary>
 internal sealed class MissedTombstonesException(TopicPartition partition)
-    : StreamsException($"Compaction has removed tombstones of {partition} that may be unread. The table is compared with its topic.");
+    : StreamsException(
+        $"Compaction has removed tombstones of {partition} that may be unread. The table is compared with its topic.");
 
-/// <summary>Keeps the <see cref="StreamsOptions.Tables"/> of one task free of rows whose tombstones were removed before the task read them.</summary>
+/// <summary>
+/// Keeps the <see cref="StreamsOptions.Tables"/> of one task free of rows whose tombstones were removed before the task
+/// read them.
+/// </summary>
 /// <remarks>
-/// Before the task opens, each key that its topic no longer has gets a tombstone, ahead of all records. So no offset is committed without the repair.
-/// Before each commit, the purged offset must be verified. A false alarm costs a restart and a read of the partition, and drops expired rows.
+/// Before the task opens, each key that its topic no longer has gets a tombstone, ahead of all records. So no offset is
+/// committed without the repair. Before each commit, the purged offset must be verified. A false alarm costs a restart
+/// and a read of the partition, and drops expired rows.
 /// </remarks>
 internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTask task)
 {
     private const int BytesPerHash = 64;
 
-    /// <summary>No tombstone below this offset is still needed. A partition whose leader has no purged offset has no entry.</summary>
+    /// <summary>
+    /// No tombstone below this offset is still needed. A partition whose leader has no purged offset has no entry.
+    /// </summary>
     private readonly Dictionary<TopicPartition, long> _verifiedOffsets = [];
     private readonly List<(TopicPartition Partition, long Committed, List<byte[]> Keys)> _missed = [];
 
-    /// <summary>Call it before a commit, and after its records were fetched: a broker raises the purged offset before it removes anything.</summary>
+    /// <summary>
+    /// Call it before a commit, and after its records were fetched: a broker raises the purged offset before it removes
+    /// anything.
+    /// </summary>
     /// <exception cref="MissedTombstonesException">The work must not be committed.</exception>
     public static async Task CheckAsync(
-        ApplicationSetup setup, IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
+        ApplicationSetup setup,
+        IEnumerable<RunningTask> tasks,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
         var owners = new Dictionary<TopicPartition, MissedTombstones>();
         foreach (var owner in tasks.Select(running => running.Tombstones).OfType<MissedTombstones>())
@@ -41,9 +56,11 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             return;
         }
 
-        foreach (var (partition, purged) in await PurgedOffsets.FindAsync(setup.Client, owners.Keys, CancellationToken.None))
+        foreach (var (partition, purged) in await PurgedOffsets.FindAsync(
+            setup.Client, owners.Keys, CancellationToken.None))
         {
-            // Not even an offset below the purged one is safe to commit: the next leader may have a lower one, and no start would repair then.
+            // Not even an offset below the purged one is safe to commit: the next leader may have a lower one, and no
+            // start would repair then.
             var verified = owners[partition]._verifiedOffsets;
             if (purged > verified[partition])
             {
@@ -54,7 +71,9 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         }
     }
 
-    /// <summary>Call it when the stores are restored, and before the task's first fetch. It may run on any thread.</summary>
+    /// <summary>
+    /// Call it when the stores are restored, and before the task's first fetch. It may run on any thread.
+    /// </summary>
     /// <param name="committed">The offset at which the task continues in each of its partitions; 0 for none.</param>
     /// <exception cref="ClientException">The topics cannot be read.</exception>
     public async Task FindAsync(IReadOnlyDictionary<TopicPartition, long> committed, CancellationToken cancellation)
@@ -86,7 +105,10 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         }
     }
 
-    /// <summary>Queues the tombstones that <see cref="FindAsync"/> has found missing. They take the offset of the last committed record.</summary>
+    /// <summary>
+    /// Queues the tombstones that <see cref="FindAsync"/> has found missing. They take the offset of the last committed
+    /// record.
+    /// </summary>
     public void Repair()
     {
         foreach (var (partition, committed, keys) in _missed)
@@ -113,15 +135,18 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     {
         try
         {
-            var configs = await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(partition.Topic), cancellation);
+            var configs =
+                await setup.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(partition.Topic), cancellation);
             var policy = configs.GetValueOrDefault("cleanup.policy")?.Value;
             return policy is null || policy.Contains("compact", StringComparison.OrdinalIgnoreCase);
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
         {
-            // Retention removes keys too, and their rows must stay. It has removed none while the partition starts at 0.
+            // Retention removes keys too, and their rows must stay. It has removed none while the partition starts at
+            // 0.
             var starts = await setup.Client.Admin.ListOffsetsAsync(
-                new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest }, cancellation: cancellation);
+                new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest },
+                cancellation: cancellation);
             if (starts[partition].Offset == 0)
             {
                 return true;
@@ -132,11 +157,19 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         }
     }
 
-    /// <summary>The stores' keys that have no value in the topic. Deleting one early is harmless: any later record of it is still read.</summary>
+    /// <summary>
+    /// The stores' keys that have no value in the topic. Deleting one early is harmless: any later record of it is
+    /// still read.
+    /// </summary>
     private async Task<List<byte[]>> FindDeletedKeysAsync(
-        TopicPartition partition, long committed, long purged, IEnumerable<IRawKeys> stores, CancellationToken cancellation)
+        TopicPartition partition,
+        long committed,
+        long purged,
+        IEnumerable<IRawKeys> stores,
+        CancellationToken cancellation)
     {
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores with { OffsetReset = OffsetReset.Earliest });
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
+            null, setup.ReadingStores with { OffsetReset = OffsetReset.Earliest });
         var start = (await consumer.BeginningOffsetsAsync([partition], cancellation))[partition];
 
         // A new leader's last stable offset can be too low for a moment.

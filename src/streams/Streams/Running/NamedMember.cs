@@ -5,13 +5,13 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// A thread's static membership in its group. With <see cref="StreamsOptions.ReleasesMembership"/>, the member is removed when the thread ends, and
-/// before it starts again.
+/// A thread's static membership in its group. With <see cref="StreamsOptions.ReleasesMembership"/>, the member is
+/// removed when the thread ends, and before it starts again.
 /// </summary>
 /// <remarks>
-/// A rebalance waits until a dead member's session expires, and each new coordinator restarts that timer, so the wait never ends while nodes
-/// are killed in turn. The old member is removed, not replaced, because a replacement causes no rebalance: tasks that it was about to hand
-/// over would stay unassigned.
+/// A rebalance waits until a dead member's session expires, and each new coordinator restarts that timer, so the wait
+/// never ends while nodes are killed in turn. The old member is removed, not replaced, because a replacement causes no
+/// rebalance: tasks that it was about to hand over would stay unassigned.
 /// </remarks>
 /// <param name="thread">Its number, from 0 on.</param>
 internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
@@ -32,15 +32,20 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
             return;
         }
 
-        var removed = await setup.Client.Admin.RemoveMembersAsync(setup.ApplicationId, [Name], "Its thread has ended.", cancellation);
+        var removed = await setup.Client.Admin.RemoveMembersAsync(
+            setup.ApplicationId, [Name], "Its thread has ended.", cancellation);
         if (removed.Errors.Values.FirstOrDefault(error => !IsAlreadyRemoved(error.Code)) is { } failure)
         {
             throw failure;
         }
     }
 
-    /// <summary>Called after the thread's consumer is closed, because a static member does not leave by itself.</summary>
-    /// <param name="isForGood">Whether the thread does not come back. Then the member is removed, whatever the options say.</param>
+    /// <summary>
+    /// Called after the thread's consumer is closed, because a static member does not leave by itself.
+    /// </summary>
+    /// <param name="isForGood">
+    /// Whether the thread does not come back. Then the member is removed, whatever the options say.
+    /// </param>
     public async Task LeaveAsync(bool isForGood = false)
     {
         using var timeout = new CancellationTokenSource(CloseTimeout);
@@ -64,8 +69,11 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
         return $"{instanceId}-{thread + 1}";
     }
 
-    private static bool IsAlreadyRemoved(ErrorCode code) => code is ErrorCode.UnknownMemberId or ErrorCode.GroupIdNotFound;
+    private static bool IsAlreadyRemoved(ErrorCode code) =>
+        code is ErrorCode.UnknownMemberId or ErrorCode.GroupIdNotFound;
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "{Member} stays in the group {Group} until it comes back or its session ends: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Debug,
+        Message = "{Member} stays in the group {Group} until it comes back or its session ends: {Reason}")]
     private static partial void Stays(ILogger logger, string member, string group, string reason);
 }

@@ -9,12 +9,14 @@ public sealed record QueryScope
     public IReadOnlyCollection<int>? Partitions { get; init; }
 
     /// <summary>
-    /// The offsets of input records that the state has to include (<c>PositionBound</c>): that of a record that was just sent, or the
-    /// <see cref="QueryResult{T}.Position"/> of an earlier result.
+    /// The offsets of input records that the state has to include (<c>PositionBound</c>): that of a record that was
+    /// just sent, or the <see cref="QueryResult{T}.Position"/> of an earlier result.
     /// </summary>
     public IReadOnlyDictionary<TopicPartition, long> Bound { get; init; } = new Dictionary<TopicPartition, long>();
 
-    /// <summary>Whether standby copies respond too. They do not know their position, so they meet no <see cref="Bound"/>.</summary>
+    /// <summary>
+    /// Whether standby copies respond too. They do not know their position, so they meet no <see cref="Bound"/>.
+    /// </summary>
     public bool WithCopies { get; init; }
 }
 
@@ -30,52 +32,80 @@ public enum PartitionOutcome
     /// <summary>The partition's state is being restored. Ask again later.</summary>
     Restoring,
 
-    /// <summary>The state does not include the records of <see cref="QueryScope.Bound"/> yet. Ask again later.</summary>
+    /// <summary>
+    /// The state does not include the records of <see cref="QueryScope.Bound"/> yet. Ask again later.
+    /// </summary>
     NotUpToBound,
 }
 
 /// <summary>The result of a query in one partition.</summary>
 /// <param name="Outcome">Whether there is a value.</param>
-/// <param name="Value">What the query has returned; the type's default unless it is <see cref="PartitionOutcome.Answered"/>.</param>
-/// <param name="Position">For each input partition, an offset up to which the state includes all records. It may include later ones.</param>
-public sealed record PartitionResult<T>(PartitionOutcome Outcome, T? Value, IReadOnlyDictionary<TopicPartition, long> Position);
+/// <param name="Value">
+/// What the query has returned; the type's default unless it is <see cref="PartitionOutcome.Answered"/>.
+/// </param>
+/// <param name="Position">
+/// For each input partition, an offset up to which the state includes all records. It may include later ones.
+/// </param>
+public sealed record PartitionResult<T>(
+    PartitionOutcome Outcome, T? Value, IReadOnlyDictionary<TopicPartition, long> Position);
 
 /// <summary>The results of a query.</summary>
 /// <param name="Partitions">By partition number.</param>
 public sealed record QueryResult<T>(IReadOnlyDictionary<int, PartitionResult<T>> Partitions)
 {
-    /// <summary>The positions of all partitions that have responded. As the bound of a later query, it keeps that from seeing older state.</summary>
+    /// <summary>
+    /// The positions of all partitions that have responded. As the bound of a later query, it keeps that from seeing
+    /// older state.
+    /// </summary>
     public IReadOnlyDictionary<TopicPartition, long> Position =>
-        Partitions.Values.Where(partition => partition.Outcome == PartitionOutcome.Answered).SelectMany(partition => partition.Position)
+        Partitions.Values.Where(partition => partition.Outcome == PartitionOutcome.Answered)
+            .SelectMany(partition => partition.Position)
             .ToDictionary();
 }
 
-/// <summary>Queries with a result for each partition, and with positions: version 2 of Kafka Streams' interactive queries.</summary>
+/// <summary>
+/// Queries with a result for each partition, and with positions: version 2 of Kafka Streams' interactive queries.
+/// </summary>
 public static class PartitionQueries
 {
     private static readonly Dictionary<TopicPartition, long> UnknownPosition = [];
 
     /// <summary>Runs a query on this instance's partitions of a store. It sends no request.</summary>
-    /// <remarks>It waits until the threads are between two records, so a step of the topology must not wait for the result.</remarks>
+    /// <remarks>
+    /// It waits until the threads are between two records, so a step of the topology must not wait for the result.
+    /// </remarks>
     /// <typeparam name="TStore">
     /// <see cref="IReadOnlyKeyValueStore{TKey, TValue}"/>, <see cref="IReadOnlyVersions{TKey, TValue}"/>,
     /// <see cref="IReadOnlyWindowStore{TKey, TValue}"/> or <see cref="IReadOnlySessionStore{TKey, TValue}"/>.
     /// </typeparam>
     /// <typeparam name="T">What the query returns.</typeparam>
     /// <param name="store">The name of the table's store.</param>
-    /// <param name="query">Called for each partition. It has to read all that it returns, as <c>ToList</c> does: the task may end later.</param>
+    /// <param name="query">
+    /// Called for each partition. It has to read all that it returns, as <c>ToList</c> does: the task may end later.
+    /// </param>
     /// <param name="scope">Null for all active partitions of this instance, as they are.</param>
-    /// <exception cref="StreamsException">There is no such store, it has other types, or it is global and so has no partitions.</exception>
-    /// <exception cref="StateNotReadyException">The application has ended, or does not know yet which partitions it has.</exception>
-    /// <exception cref="ArgumentException">The bound names a topic that the store's tasks do not read, or the store's type can write.</exception>
+    /// <exception cref="StreamsException">
+    /// There is no such store, it has other types, or it is global and so has no partitions.
+    /// </exception>
+    /// <exception cref="StateNotReadyException">
+    /// The application has ended, or does not know yet which partitions it has.
+    /// </exception>
+    /// <exception cref="ArgumentException">
+    /// The bound names a topic that the store's tasks do not read, or the store's type can write.
+    /// </exception>
     public static async Task<QueryResult<T>> QueryAsync<TStore, T>(
-        this StreamsApplication application, string store, Func<TStore, T> query, QueryScope? scope = null, CancellationToken cancellation = default)
+        this StreamsApplication application,
+        string store,
+        Func<TStore, T> query,
+        QueryScope? scope = null,
+        CancellationToken cancellation = default)
         where TStore : class, IStateStore
     {
         scope ??= new QueryScope();
         ValidateQuery(application, store, typeof(TStore), scope);
         var results = new Dictionary<int, PartitionResult<T>>();
-        foreach (var thread in application.Threads.Where(thread => thread.Tasks.Any(running => IsRequested(running.Task))))
+        foreach (var thread in application.Threads.Where(
+            thread => thread.Tasks.Any(running => IsRequested(running.Task))))
         {
             List<(RunningTask Running, Dictionary<TopicPartition, long>? Position)> tasks = [];
             void CapturePositions()
@@ -121,7 +151,9 @@ public static class PartitionQueries
         {
             var result = RunQuery(task, position);
             // A store that was closed during the query has looked empty.
-            results[task.Id.Partition] = isStillHere() ? result : new(PartitionOutcome.NotHere, default, UnknownPosition);
+            results[task.Id.Partition] = isStillHere()
+                ? result
+                : new(PartitionOutcome.NotHere, default, UnknownPosition);
         }
 
         PartitionResult<T> RunQuery(StreamTask task, Dictionary<TopicPartition, long>? position)
@@ -132,7 +164,8 @@ public static class PartitionQueries
             }
 
             var isBehindBound = scope.Bound.Any(
-                bound => bound.Key.Partition == task.Id.Partition && position.GetValueOrDefault(bound.Key, -1) < bound.Value);
+                bound => bound.Key.Partition == task.Id.Partition
+                    && position.GetValueOrDefault(bound.Key, -1) < bound.Value);
             if (isBehindBound)
             {
                 return new(PartitionOutcome.NotUpToBound, default, position);
@@ -159,12 +192,14 @@ public static class PartitionQueries
         application.CheckStoreExists(store);
         if (IsWritableStore(type))
         {
-            throw new ArgumentException($"A query only reads. Ask the state store '{store}' as an IReadOnlyKeyValueStore or as IReadOnlyVersions.");
+            throw new ArgumentException(
+                $"A query only reads. Ask the state store '{store}' as an IReadOnlyKeyValueStore or as IReadOnlyVersions.");
         }
 
         var subtopology = setup.Subtopologies
             .FirstOrDefault(subtopology => subtopology.Stores.Contains(store) && !setup.Topology.Stores[store].IsGlobal)
-            ?? throw new StreamsException($"The state store '{store}' is global or unused, so it has no partitions. Ask it with KeyValueStore.");
+            ?? throw new StreamsException(
+                $"The state store '{store}' is global or unused, so it has no partitions. Ask it with KeyValueStore.");
         var topics = scope.Bound.Keys.Select(partition => partition.Topic).ToList();
         if (topics.Except(setup.GetSourceTopics(subtopology, topics)).FirstOrDefault() is { } unreadTopic)
         {

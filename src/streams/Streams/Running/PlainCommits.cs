@@ -4,17 +4,23 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// At-least-once commits: offsets are committed after all output of their records is written. After a crash in between, the
-/// records are processed again.
+/// At-least-once commits: offsets are committed after all output of their records is written. After a crash in between,
+/// the records are processed again.
 /// </summary>
 internal sealed partial class PlainCommits(
-    ApplicationSetup setup, Consumer<ArraySegment<byte>, ArraySegment<byte>> consumer, Producer producer, ProducerOutput output,
-    ProcessedRecords processed, MembershipCheck membership)
+    ApplicationSetup setup,
+    Consumer<ArraySegment<byte>, ArraySegment<byte>> consumer,
+    Producer producer,
+    ProducerOutput output,
+    ProcessedRecords processed,
+    MembershipCheck membership)
     : Commits(setup, output, processed)
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long an ending task waits for its service calls. A silent service must not hold up a rebalance or a stop.</summary>
+    /// <summary>
+    /// How long an ending task waits for its service calls. A silent service must not hold up a rebalance or a stop.
+    /// </summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ApplicationSetup _setup = setup;
@@ -22,7 +28,8 @@ internal sealed partial class PlainCommits(
 
     /// <summary>The subtopologies that write to a <see cref="TimedTopic"/>.</summary>
     private readonly HashSet<int> _timedTopicWriters = [.. setup.Subtopologies
-        .Where(subtopology => setup.TimedTopics.Any(topic => topic.Sink is { } sink && subtopology.Nodes.Contains(sink)))
+        .Where(
+            subtopology => setup.TimedTopics.Any(topic => topic.Sink is { } sink && subtopology.Nodes.Contains(sink)))
         .Select(subtopology => subtopology.Id)];
     private long _reportedAt = setup.Options.Time.GetTimestamp();
 
@@ -34,7 +41,8 @@ internal sealed partial class PlainCommits(
         _mayAwaitCalls = _mayAwaitCalls && all.Any(running => running.AwaitsCalls);
         if (_mayAwaitCalls)
         {
-            var unblocked = all.Where(running => running.AwaitsCalls && !running.Task.Context.Calls.AreUnrepeatable).ToList();
+            var unblocked = all.Where(running => running.AwaitsCalls && !running.Task.Context.Calls.AreUnrepeatable)
+                .ToList();
             if (unblocked.Count > 0)
             {
                 return CommitTasksAsync(unblocked, areEnding: false);
@@ -51,12 +59,15 @@ internal sealed partial class PlainCommits(
 
     public override ValueTask EnsureAsync() => membership.EnsureMembershipAsync();
 
-    protected override Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending) =>
+    protected override Task CommitNowAsync(
+        IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending) =>
         CommitTasksAsync(ending ?? all, areEnding: ending is not null);
 
     private async Task CommitTimedTopicWritersAsync(IReadOnlyCollection<RunningTask> all)
     {
-        var tasks = all.Where(running => _timedTopicWriters.Contains(running.Task.Id.Subtopology) && running.GetUncommittedOffsets().Any()).ToList();
+        var tasks = all.Where(
+            running => _timedTopicWriters.Contains(running.Task.Id.Subtopology)
+                && running.GetUncommittedOffsets().Any()).ToList();
         if (tasks.Count > 0)
         {
             await CommitTasksAsync(tasks, areEnding: false);
@@ -74,10 +85,13 @@ internal sealed partial class PlainCommits(
         }
 
         openTasks.ForEach(running => running.AwaitsCalls = false);
-        // Write even if no offset has changed: scheduled actions also produce output, and a task that moves restores its state from the changelog.
+        // Write even if no offset has changed: scheduled actions also produce output, and a task that moves restores
+        // its state from the changelog.
         await WriteAsync(openTasks);
         await producer.FlushAsync(CancellationToken.None);
-        var positions = tasks.Where(running => !running.AwaitsCalls).SelectMany(running => running.GetUncommittedOffsets()).ToDictionary();
+        var positions = tasks.Where(running => !running.AwaitsCalls)
+            .SelectMany(running => running.GetUncommittedOffsets())
+            .ToDictionary();
         if (positions.Count == 0)
         {
             return;
@@ -91,7 +105,8 @@ internal sealed partial class PlainCommits(
         }
         catch (CommitFailedException e)
         {
-            // The group has given the tasks to other members, which start at the last commit. This member learns that at its next read.
+            // The group has given the tasks to other members, which start at the last commit. This member learns that
+            // at its next read.
             NotCommitted(_setup.Logger, _setup.ApplicationId, e.Message);
             return;
         }
@@ -101,8 +116,9 @@ internal sealed partial class PlainCommits(
 
     /// <summary>Writes the tasks' held-back updates first, and then the changes of their stores.</summary>
     /// <remarks>
-    /// An offset stays before a record that waits for a call. That is not enough where a store or a scheduled action has caused the call: with the
-    /// store's change written, reading the record again would not cause it again. Such a task writes and commits when these calls have ended.
+    /// An offset stays before a record that waits for a call. That is not enough where a store or a scheduled action
+    /// has caused the call: with the store's change written, reading the record again would not cause it again. Such a
+    /// task writes and commits when these calls have ended.
     /// </remarks>
     protected override async Task WriteAsync(List<RunningTask> tasks)
     {
@@ -125,6 +141,8 @@ internal sealed partial class PlainCommits(
         await _output.WaitForCapacityAsync();
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} could not store how far it has come: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} could not store how far it has come: {Reason}")]
     private static partial void NotCommitted(ILogger logger, string application, string reason);
 }

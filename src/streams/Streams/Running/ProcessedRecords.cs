@@ -4,11 +4,15 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Deletes records from internal topics when the application no longer needs them. These topics have unlimited retention.</summary>
+/// <summary>
+/// Deletes records from internal topics when the application no longer needs them. These topics have unlimited
+/// retention.
+/// </summary>
 /// <remarks>It deletes processed records of repartition topics, and changelog records of expired windows.</remarks>
 internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 {
-    private readonly HashSet<string> _repartitionTopics = [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic)];
+    private readonly HashSet<string> _repartitionTopics =
+        [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic)];
     private readonly Dictionary<TopicPartition, long?> _processedOffsets = [];
     private readonly Dictionary<TopicPartition, OffsetSpec> _firstNeededChangelogTimes = [];
     private Task _purge = Task.CompletedTask;
@@ -16,7 +20,8 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 
     /// <summary>Deletes the records below these offsets in the background, at most once per purge interval.</summary>
     /// <param name="tasks">They have committed just now, and processed nothing since.</param>
-    public void PurgeIfDue(IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
+    public void PurgeIfDue(
+        IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
     {
         foreach (var (partition, position) in committed.Where(pair => _repartitionTopics.Contains(pair.Key.Topic)))
         {
@@ -27,10 +32,12 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         {
             foreach (var (name, store) in task.Stores)
             {
-                if (store is ExpiringStore { FirstLoggedMs: > 0 and var firstMs } && setup.Topology.Stores[name].IsPurged)
+                if (store is ExpiringStore { FirstLoggedMs: > 0 and var firstMs }
+                    && setup.Topology.Stores[name].IsPurged)
                 {
                     var changelog = new TopicPartition(setup.Names.GetChangelogTopic(name), task.Id.Partition);
-                    _firstNeededChangelogTimes[changelog] = OffsetSpec.At(DateTimeOffset.FromUnixTimeMilliseconds(firstMs));
+                    _firstNeededChangelogTimes[changelog] = OffsetSpec.At(
+                        DateTimeOffset.FromUnixTimeMilliseconds(firstMs));
                 }
             }
         }
@@ -50,7 +57,8 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
         }
     }
 
-    private async Task PurgeAsync(Dictionary<TopicPartition, long?> deleteBefore, Dictionary<TopicPartition, OffsetSpec> firstNeededTimes)
+    private async Task PurgeAsync(
+        Dictionary<TopicPartition, long?> deleteBefore, Dictionary<TopicPartition, OffsetSpec> firstNeededTimes)
     {
         try
         {

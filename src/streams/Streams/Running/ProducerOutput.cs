@@ -9,7 +9,8 @@ namespace Milena.Streams;
 /// <param name="isTransactional">Whether the producer has a transaction, which may fail.</param>
 /// <param name="produced">Counts the records that are sent, without those for changelogs.</param>
 /// <param name="traffic">Counts those that are sent to its sink; null for none.</param>
-internal sealed class ProducerOutput(MilenaClient client, Producer producer, bool isTransactional, Throughput produced, TopicTraffic? traffic)
+internal sealed class ProducerOutput(
+    MilenaClient client, Producer producer, bool isTransactional, Throughput produced, TopicTraffic? traffic)
     : IOutput
 {
     /// <summary>Each record that waits for space holds its bytes outside of the producer's buffer.</summary>
@@ -23,12 +24,18 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
 
     private readonly ConcurrentDictionary<string, int> _partitionCounts = new();
 
-    /// <summary>Newer partition counts, of topics for which a partitioner has chosen a partition beyond <see cref="PartitionsOf"/>.</summary>
+    /// <summary>
+    /// Newer partition counts, of topics for which a partitioner has chosen a partition beyond
+    /// <see cref="PartitionsOf"/>.
+    /// </summary>
     private readonly Dictionary<string, int> _refreshedPartitionCounts = [];
     private readonly List<Task> _pendingSends = [];
     private long _sentToSink;
 
-    /// <summary>Whether <see cref="_pendingSends"/> is known to hold an error. No commit can pass it, so later records are dropped.</summary>
+    /// <summary>
+    /// Whether <see cref="_pendingSends"/> is known to hold an error. No commit can pass it, so later records are
+    /// dropped.
+    /// </summary>
     private bool _hasFailed;
 
     /// <summary>Whether anything was written since <see cref="Clear"/>.</summary>
@@ -38,9 +45,11 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     public bool IsFull => _pendingSends.Count > 0;
 
     /// <summary>Asks the cluster once for each topic, and waits for the result.</summary>
-    public int PartitionsOf(string topic) => _partitionCounts.GetOrAdd(topic, static (name, output) => output.CountPartitions(name), this);
+    public int PartitionsOf(string topic) =>
+        _partitionCounts.GetOrAdd(topic, static (name, output) => output.CountPartitions(name), this);
 
-    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
+    public void Send<TKey, TValue>(
+        string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
         if (_hasFailed)
         {
@@ -58,9 +67,12 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
 
             var send = (record.HasKey, record.HasValue) switch
             {
-                (true, true) => producer.PostAsync(topic, record.Key, record.Value, keys, values, headers, partition, timestamp),
-                (true, false) => producer.PostAsync(topic, record.Key, null, keys, BytesSerde, headers, partition, timestamp),
-                (false, true) => producer.PostAsync(topic, null, record.Value, BytesSerde, values, headers, partition, timestamp),
+                (true, true) =>
+                    producer.PostAsync(topic, record.Key, record.Value, keys, values, headers, partition, timestamp),
+                (true, false) =>
+                    producer.PostAsync(topic, record.Key, null, keys, BytesSerde, headers, partition, timestamp),
+                (false, true) =>
+                    producer.PostAsync(topic, null, record.Value, BytesSerde, values, headers, partition, timestamp),
                 _ => producer.PostAsync(topic, null, null, BytesSerde, BytesSerde, headers, partition, timestamp),
             };
             TrackSend(send);
@@ -92,11 +104,15 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         {
             if (value is { } bytes)
             {
-                TrackSend(producer.PostAsync(topic, key, bytes, MemorySerde, MemorySerde, optionalHeaders, partition, timestamp));
+                TrackSend(
+                    producer.PostAsync(
+                        topic, key, bytes, MemorySerde, MemorySerde, optionalHeaders, partition, timestamp));
             }
             else
             {
-                TrackSend(producer.PostAsync(topic, key, null, MemorySerde, BytesSerde, optionalHeaders, partition, timestamp));
+                TrackSend(
+                    producer.PostAsync(
+                        topic, key, null, MemorySerde, BytesSerde, optionalHeaders, partition, timestamp));
             }
         }
         catch (ClientException e) when (IsTransactionError(e))
@@ -132,13 +148,19 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     }
 
     /// <summary>
-    /// Whether the error belongs to the transaction and not to the record. It is then thrown later, when the thread waits for space.
+    /// Whether the error belongs to the transaction and not to the record. It is then thrown later, when the thread
+    /// waits for space.
     /// </summary>
-    private bool IsTransactionError(ClientException error) => isTransactional && error.Code != ErrorCode.MessageTooLarge;
+    private bool IsTransactionError(ClientException error) =>
+        isTransactional && error.Code != ErrorCode.MessageTooLarge;
 
-    private int CountPartitions(string topic) => client.Admin.DescribeTopicAsync(topic).GetAwaiter().GetResult().Partitions.Count;
+    private int CountPartitions(string topic) =>
+        client.Admin.DescribeTopicAsync(topic).GetAwaiter().GetResult().Partitions.Count;
 
-    /// <summary>The producer would wait for a missing partition and fail later, too late for the handler that may skip the record.</summary>
+    /// <summary>
+    /// The producer would wait for a missing partition and fail later, too late for the handler that may skip the
+    /// record.
+    /// </summary>
     private void ThrowIfPartitionMissing(string topic, int partition)
     {
         if (partition >= _refreshedPartitionCounts.GetValueOrDefault(topic))
@@ -149,7 +171,8 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         if (partition >= _refreshedPartitionCounts[topic])
         {
             throw new ClientException(
-                ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has {_refreshedPartitionCounts[topic]} partitions, and none with the number {partition}.");
+                ErrorCode.UnknownTopicOrPartition,
+                $"The topic '{topic}' has {_refreshedPartitionCounts[topic]} partitions, and none with the number {partition}.");
         }
     }
 
@@ -171,8 +194,14 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         }
     }
 
-    /// <summary>One input record may have more results than a node has memory. An error is left for <see cref="WaitForCapacityAsync"/>.</summary>
-    /// <remarks>Also, each record queues behind a waiting one. Without this pause, a whole flush would take the producer's slow path.</remarks>
+    /// <summary>
+    /// One input record may have more results than a node has memory. An error is left for
+    /// <see cref="WaitForCapacityAsync"/>.
+    /// </summary>
+    /// <remarks>
+    /// Also, each record queues behind a waiting one. Without this pause, a whole flush would take the producer's slow
+    /// path.
+    /// </remarks>
     private void BlockForCapacity()
     {
         var allSends = Task.WhenAll(_pendingSends);

@@ -8,8 +8,8 @@ namespace Milena.Streams;
 internal static class PurgedOffsets
 {
     /// <returns>
-    /// No entry for a partition that is deleted, or whose leader does not report the offset. Only Milena reports it, and
-    /// only to a principal with the ClusterAction permission.
+    /// No entry for a partition that is deleted, or whose leader does not report the offset. Only Milena reports it,
+    /// and only to a principal with the ClusterAction permission.
     /// </returns>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
@@ -26,7 +26,8 @@ internal static class PurgedOffsets
         return found.Values;
 
         // The usual route asks for metadata first, which would double the requests of each commit.
-        async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteToLeadersAsync(PendingKeys<TopicPartition> pending, CancellationToken token)
+        async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteToLeadersAsync(
+            PendingKeys<TopicPartition> pending, CancellationToken token)
         {
             var leaders = new Dictionary<TopicPartition, int>();
             foreach (var partition in pending.Open)
@@ -43,7 +44,12 @@ internal static class PurgedOffsets
                 else
                 {
                     leaders[partition] = view.Leader;
-                    requests[partition] = new() { TopicId = topic.Id, PartitionIndex = view.Index, CurrentLeaderEpoch = view.LeaderEpoch };
+                    requests[partition] = new()
+                    {
+                        TopicId = topic.Id,
+                        PartitionIndex = view.Index,
+                        CurrentLeaderEpoch = view.LeaderEpoch,
+                    };
                 }
             }
 
@@ -70,5 +76,6 @@ internal static class PurgedOffsets
     }
 
     private static bool IsOffsetUnavailable(ErrorCode code) =>
-        code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed or ErrorCode.UnknownTopicOrPartition;
+        code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed
+            or ErrorCode.UnknownTopicOrPartition;
 }

@@ -51,5 +51,6 @@ public static class StoreAnswers
         CancellationToken cancellation = default) =>
         ToStoreAnswer(await application.LookupSessionsAsync<TKey, TValue>(store, key, from, to, cancellation));
 
-    private static StoreAnswer<T> ToStoreAnswer<T>(StoreResult<T> result) => new((AnswerKind)result.Kind, result.Value, result.Address, result.Reason);
+    private static StoreAnswer<T> ToStoreAnswer<T>(StoreResult<T> result) =>
+        new((AnswerKind)result.Kind, result.Value, result.Address, result.Reason);
 }

@@ -18,13 +18,15 @@ internal sealed class RunningTask
     private bool _isOpen;
 
     /// <param name="restoreEnded">Called on any thread when the restore has succeeded or failed.</param>
-    public RunningTask(ThreadTask task, EmptyPartitions empty, StateRestorer restorer, Action restoreEnded, CancellationToken ending)
+    public RunningTask(
+        ThreadTask task, EmptyPartitions empty, StateRestorer restorer, Action restoreEnded, CancellationToken ending)
     {
         Made = task;
         Empty = empty;
         _restoreEnded = restoreEnded;
         _closing = CancellationTokenSource.CreateLinkedTokenSource(ending);
-        _restoring = ServiceThreads.Inherited.Run(() => restorer.RestoreAsync(task, _closing.Token), CancellationToken.None);
+        _restoring = ServiceThreads.Inherited.Run(
+            () => restorer.RestoreAsync(task, _closing.Token), CancellationToken.None);
         _restoring.ConfigureAwait(false).GetAwaiter().OnCompleted(restoreEnded);
     }
 
@@ -46,7 +48,9 @@ internal sealed class RunningTask
     /// <summary>Whether an earlier attempt has failed while it read one of the task's partitions.</summary>
     public bool IsRetried { get; set; }
 
-    /// <summary>Whether its commit waits for its service calls. It takes no record and runs no scheduled action till then.</summary>
+    /// <summary>
+    /// Whether its commit waits for its service calls. It takes no record and runs no scheduled action till then.
+    /// </summary>
     public bool AwaitsCalls { get; set; }
 
     /// <summary>Whether its state is restored, so that its stores can be queried.</summary>
@@ -79,8 +83,8 @@ internal sealed class RunningTask
     }
 
     /// <summary>
-    /// The positions that have changed since the last commit. With a watermark, the metadata counts too, because windows can
-    /// close without a new record.
+    /// The positions that have changed since the last commit. With a watermark, the metadata counts too, because
+    /// windows can close without a new record.
     /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> GetUncommittedOffsets() =>
         _isOpen ? Task.Positions.Where(position => !IsCommitted(position.Key, position.Value)) : [];
@@ -95,7 +99,10 @@ internal sealed class RunningTask
 
     public void BeginAt(TopicPartition partition, long committed) => _startOffsets[partition] = committed;
 
-    /// <summary>For each partition, the offset up to which all records have reached all stores, inclusive. Call it between two records.</summary>
+    /// <summary>
+    /// For each partition, the offset up to which all records have reached all stores, inclusive. Call it between two
+    /// records.
+    /// </summary>
     public Dictionary<TopicPartition, long> GetAppliedOffsets()
     {
         var reached = _startOffsets.ToDictionary();
@@ -134,11 +141,15 @@ internal sealed class RunningTask
         _closing.Dispose();
     }
 
-    /// <summary>Runs in the background, like the restore: reading a whole partition may outlast a transaction.</summary>
+    /// <summary>
+    /// Runs in the background, like the restore: reading a whole partition may outlast a transaction.
+    /// </summary>
     private Task StartTombstoneSearch(MissedTombstones tombstones)
     {
-        var committed = Task.Partitions.ToDictionary(partition => partition, partition => _startOffsets.GetValueOrDefault(partition));
-        var search = ServiceThreads.Inherited.Run(() => tombstones.FindAsync(committed, _closing.Token), CancellationToken.None);
+        var committed = Task.Partitions.ToDictionary(
+            partition => partition, partition => _startOffsets.GetValueOrDefault(partition));
+        var search = ServiceThreads.Inherited.Run(
+            () => tombstones.FindAsync(committed, _closing.Token), CancellationToken.None);
         search.ConfigureAwait(false).GetAwaiter().OnCompleted(_restoreEnded);
         return search;
     }

@@ -5,11 +5,13 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// Runs a whole topology for one reader. It has no group and no internal topics in the cluster, and its state is in memory and ends with the reader.
+/// Runs a whole topology for one reader. It has no group and no internal topics in the cluster, and its state is in
+/// memory and ends with the reader.
 /// </summary>
 /// <remarks>Records that are already in the topics are processed in timestamp order, across all partitions.</remarks>
 /// <param name="application">The name used in messages, and in the names of the in-memory internal topics.</param>
-internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, string application, StreamsOptions options)
+internal sealed class SingleInstanceRun(
+    Topology topology, MilenaClient client, string application, StreamsOptions options)
 {
     /// <summary>The longest wait for records, so that actions scheduled by the clock still run on time.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(100);
@@ -23,7 +25,8 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     /// <summary>Finds the start offsets. Leaves no resources open.</summary>
     /// <param name="getOffsetReset">Earliest or latest, for each topic.</param>
     /// <exception cref="StreamsException">A topic is missing.</exception>
-    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindStartOffsetsAsync(Func<string, OffsetReset> getOffsetReset, CancellationToken cancellation)
+    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindStartOffsetsAsync(
+        Func<string, OffsetReset> getOffsetReset, CancellationToken cancellation)
     {
         var topics = topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
             .Where(topic => !topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
@@ -64,13 +67,19 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     /// <returns>These results, until it is cancelled.</returns>
     /// <exception cref="StreamsException">A record cannot be processed.</exception>
     public async IAsyncEnumerable<T> RunAsync<T>(
-        IReadOnlyDictionary<TopicPartition, long> startOffsets, Queue<T> results, [EnumeratorCancellation] CancellationToken cancellation)
+        IReadOnlyDictionary<TopicPartition, long> startOffsets,
+        Queue<T> results,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var output = new SingleInstanceOutput();
         var errors = new ErrorHandling(options.OnUnreadable, options.OnUnprocessed, _ => { });
         var context = CreateContext(output);
         Context = context;
-        var task = new StreamTask(topology, Subtopology.SplitTopology(topology).SelectMany(subtopology => subtopology.Nodes), context, errors);
+        var task = new StreamTask(
+            topology,
+            Subtopology.SplitTopology(topology).SelectMany(subtopology => subtopology.Nodes),
+            context,
+            errors);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
         var endOffsets = await consumer.EndOffsetsAsync(startOffsets.Keys, cancellation);
         var lagging = endOffsets.Where(end => end.Value > startOffsets[end.Key]).ToDictionary();
@@ -86,13 +95,15 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         var readBytes = 0L;
         task.Open();
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var monitor = new UpstreamMonitor(new ApplicationSetup(topology, application, client, options), () => context.Watermarks.All);
+        var monitor = new UpstreamMonitor(
+            new ApplicationSetup(topology, application, client, options), () => context.Watermarks.All);
         var monitoring = monitor.RunAsync(ending.Token);
         try
         {
             while (true)
             {
-                // Wait for an empty partition until its existing records are read, because they may be earlier than those of the other partitions.
+                // Wait for an empty partition until its existing records are read, because they may be earlier than
+                // those of the other partitions.
                 while (!HasEmptyLaggingPartition(task, lagging))
                 {
                     var hasProgressed = ProcessAndPunctuate(task, output, startOffsets);
@@ -145,7 +156,8 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
                 var averageRecordBytes = readBytes / Math.Max(1, readRecords);
                 queueReservation?.Set(CountQueuedRecords(task) * averageRecordBytes);
 
-                foreach (var (partition, _) in lagging.Where(pair => consumer.Position(pair.Key) >= pair.Value).ToList())
+                foreach (var (partition, _) in lagging.Where(pair => consumer.Position(pair.Key) >= pair.Value)
+                    .ToList())
                 {
                     lagging.Remove(partition);
                 }
@@ -154,7 +166,8 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         finally
         {
             await ending.CancelAsync();
-            await monitoring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await monitoring.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             task.Close();
         }
     }
@@ -162,7 +175,8 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     private TaskContext CreateContext(SingleInstanceOutput output)
     {
         var dropped = new DroppedRecords(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped);
-        var upstreamTopics = TimedTopic.FindAll(topology, options.Upstream?.Topics.Keys).Where(topic => topic.Sink is null);
+        var upstreamTopics = TimedTopic.FindAll(topology, options.Upstream?.Topics.Keys)
+            .Where(topic => topic.Sink is null);
         var globalStores = new Dictionary<string, IStateStore>();
         return new TaskContext(application, new TaskId(0, 0), output, options.Time, globalStores, dropped)
         {
@@ -171,15 +185,20 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         };
     }
 
-    /// <summary>Processes a record, and does what is due. A watermark must not overtake the records on their way through an internal topic.</summary>
+    /// <summary>
+    /// Processes a record, and does what is due. A watermark must not overtake the records on their way through an
+    /// internal topic.
+    /// </summary>
     /// <returns>Whether a record was processed or a scheduled action called.</returns>
-    private static bool ProcessAndPunctuate(StreamTask task, SingleInstanceOutput output, IReadOnlyDictionary<TopicPartition, long> external)
+    private static bool ProcessAndPunctuate(
+        StreamTask task, SingleInstanceOutput output, IReadOnlyDictionary<TopicPartition, long> external)
     {
         var hasProcessed = task.Process();
         if (task.Context.Watermarks.All.Count > 0)
         {
             var hasInternalRecords = output.Written.Count > 0
-                || task.Partitions.Any(partition => task.GetQueue(partition).Count > 0 && !external.ContainsKey(partition));
+                || task.Partitions.Any(
+                    partition => task.GetQueue(partition).Count > 0 && !external.ContainsKey(partition));
             if (hasInternalRecords)
             {
                 return hasProcessed;
@@ -224,6 +243,8 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         task.AddPartition(partition);
         var offset = _nextInternalOffset++;
         var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs);
-        task.Add(new ConsumedRecord<byte[], byte[]>(record.Topic, 0, offset, timestamp, record.Key, record.Value, record.Headers));
+        task.Add(
+            new ConsumedRecord<byte[], byte[]>(
+                record.Topic, 0, offset, timestamp, record.Key, record.Value, record.Headers));
     }
 }

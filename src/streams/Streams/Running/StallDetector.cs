@@ -5,11 +5,14 @@ namespace Milena.Streams;
 
 /// <summary>Finds how long tasks of an application have had records to read without committing any.</summary>
 /// <remarks>
-/// It asks only the brokers, so it sees the tasks of all instances, whatever holds them up. A task counts as a whole, because it rightly
-/// leaves one partition unread while another has earlier records. One caller at a time.
+/// It asks only the brokers, so it sees the tasks of all instances, whatever holds them up. A task counts as a whole,
+/// because it rightly leaves one partition unread while another has earlier records. One caller at a time.
 /// </remarks>
-/// <param name="options">Those of the application, for its clock and for where it begins without a committed offset.</param>
-internal sealed class StallDetector(MilenaClient client, Topology topology, string applicationId, StreamsOptions options)
+/// <param name="options">
+/// Those of the application, for its clock and for where it begins without a committed offset.
+/// </param>
+internal sealed class StallDetector(
+    MilenaClient client, Topology topology, string applicationId, StreamsOptions options)
 {
     private static readonly ConsumerOptions ProbeOptions = new()
     {
@@ -31,10 +34,14 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
     /// <param name="WaitingSince">The timestamp at which a record was first seen to wait there.</param>
     private sealed record TaskState(long Position, long? WaitingSince);
 
-    /// <summary>Forgets the earlier checks. Call it after progress that commits nothing, such as restoring state.</summary>
+    /// <summary>
+    /// Forgets the earlier checks. Call it after progress that commits nothing, such as restoring state.
+    /// </summary>
     public void Reset() => _tasks.Clear();
 
-    /// <returns>The longest time for which a task has stood still with input, as far as the calls have seen it.</returns>
+    /// <returns>
+    /// The longest time for which a task has stood still with input, as far as the calls have seen it.
+    /// </returns>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<TimeSpan> MeasureStallAsync(CancellationToken cancellation)
     {
@@ -97,7 +104,8 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
             {
                 foreach (var partition in topic.Partitions.Where(partition => partition.Leader is not null))
                 {
-                    tasks[new TopicPartition(topic.Name, partition.Partition)] = new TaskId(subtopology.Id, partition.Partition);
+                    tasks[new TopicPartition(topic.Name, partition.Partition)] = new TaskId(
+                        subtopology.Id, partition.Partition);
                 }
             }
         }
@@ -105,7 +113,9 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
         return tasks;
     }
 
-    /// <summary>Reads the uncommitted ranges, because offsets alone do not tell records from transaction markers.</summary>
+    /// <summary>
+    /// Reads the uncommitted ranges, because offsets alone do not tell records from transaction markers.
+    /// </summary>
     private async Task<bool> HasUnreadRecordsAsync(IEnumerable<Input> inputs, CancellationToken cancellation)
     {
         foreach (var input in inputs)
@@ -118,7 +128,8 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
 
             await using var consumer = client.CreateConsumer<byte[], byte[]>(options: ProbeOptions);
             var starts = await client.Admin.ListOffsetsAsync(
-                new Dictionary<TopicPartition, OffsetSpec> { [input.Partition] = OffsetSpec.Earliest }, cancellation: cancellation);
+                new Dictionary<TopicPartition, OffsetSpec> { [input.Partition] = OffsetSpec.Earliest },
+                cancellation: cancellation);
             var position = Math.Max(input.Position, starts[input.Partition].Offset ?? 0);
             consumer.Assign(new Dictionary<TopicPartition, long> { [input.Partition] = position });
             while (position < input.End)

@@ -2,11 +2,15 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Plans which instance keeps standby copies of which tasks. All instances compute the same plan from the group's description.</summary>
+/// <summary>
+/// Plans which instance keeps standby copies of which tasks. All instances compute the same plan from the group's
+/// description.
+/// </summary>
 internal static class StandbyPlan
 {
     /// <returns>The tasks that each instance is to copy.</returns>
-    public static Dictionary<string, List<TaskId>> Compute(ApplicationSetup setup, IEnumerable<MemberDescription> members)
+    public static Dictionary<string, List<TaskId>> Compute(
+        ApplicationSetup setup, IEnumerable<MemberDescription> members)
     {
         var threadsByInstance = members
             .Select(member => (member.Partitions, Info: TaskAssignor.ReadSubscriptionInfo(member.UserData)))
@@ -16,7 +20,10 @@ internal static class StandbyPlan
         var tags = new Dictionary<string, IReadOnlyCollection<string>>();
         foreach (var threads in threadsByInstance)
         {
-            var activeTasks = threads.SelectMany(thread => thread.Partitions).Select(setup.GetTaskId).Where(IsStateful).ToHashSet();
+            var activeTasks = threads.SelectMany(thread => thread.Partitions)
+                .Select(setup.GetTaskId)
+                .Where(IsStateful)
+                .ToHashSet();
             var standbyTasks = threads.SelectMany(thread => thread.Info!.Copies).ToHashSet();
             instances.Add(threads.Key, (activeTasks, standbyTasks));
             tags.Add(threads.Key, threads.First().Info!.Tags);
@@ -48,11 +55,13 @@ internal static class StandbyPlan
             var coveredTags = plan.Keys.Except(candidates).SelectMany(GetTags).ToHashSet();
             for (var remaining = Math.Min(copiesPerTask, candidates.Count); remaining > 0; remaining--)
             {
-                // Prefer tags, such as a zone, that do not have the state yet, so that one outage does not take all of it.
-                // Then prefer an instance that already has a copy and need not restore it, and then the fewest copies.
+                // Prefer tags, such as a zone, that do not have the state yet, so that one outage does not take all of
+                // it. Then prefer an instance that already has a copy and need not restore it, and then the fewest
+                // copies.
                 var chosen = candidates
                     .OrderByDescending(instance => GetTags(instance).Count(tag => !coveredTags.Contains(tag)))
-                    .ThenByDescending(instance => instances[instance].Copies.Contains(task) && plan[instance].Count < fairShare)
+                    .ThenByDescending(
+                        instance => instances[instance].Copies.Contains(task) && plan[instance].Count < fairShare)
                     .ThenBy(instance => plan[instance].Count)
                     .ThenBy(instance => instance, StringComparer.Ordinal)
                     .First();
@@ -62,8 +71,8 @@ internal static class StandbyPlan
             }
         }
 
-        // Keep the copies of unassigned tasks. A moving task is unassigned for one rebalance, and its new owner is likely to be
-        // an instance with a copy.
+        // Keep the copies of unassigned tasks. A moving task is unassigned for one rebalance, and its new owner is
+        // likely to be an instance with a copy.
         var running = tasks.ToHashSet();
         foreach (var (instance, copied) in plan)
         {

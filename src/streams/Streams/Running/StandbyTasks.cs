@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Keeps standby copies of the state of other instances' tasks, so that this instance can take over a task at once.</summary>
+/// <summary>
+/// Keeps standby copies of the state of other instances' tasks, so that this instance can take over a task at once.
+/// </summary>
 /// <param name="rejoin">Triggers a rebalance.</param>
 internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory factory, Action rejoin) : IDisposable
 {
@@ -15,16 +17,20 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     private readonly Dictionary<TopicPartition, (ThreadTask Copy, IManagedStore Store)> _stores = [];
 
     /// <summary>
-    /// Partitions of removed copies that the consumer still reads. They are unassigned first, because a new copy may need the same
-    /// partition from its start.
+    /// Partitions of removed copies that the consumer still reads. They are unassigned first, because a new copy may
+    /// need the same partition from its start.
     /// </summary>
     private readonly HashSet<TopicPartition> _partitionsToUnassign = [];
     private volatile bool _mustPlan;
 
-    /// <summary>Whether other members have more tasks than this instance, perhaps because it had no copies of them.</summary>
+    /// <summary>
+    /// Whether other members have more tasks than this instance, perhaps because it had no copies of them.
+    /// </summary>
     private bool _hasFewTasks;
 
-    /// <summary>The tasks that have a copy here. The next field lists those that have caught up. Replaced, never changed.</summary>
+    /// <summary>
+    /// The tasks that have a copy here. The next field lists those that have caught up. Replaced, never changed.
+    /// </summary>
     private volatile IReadOnlyCollection<TaskId> _tasks = [];
     private volatile IReadOnlyCollection<TaskId> _caughtUpTasks = [];
 
@@ -35,8 +41,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     public IReadOnlyCollection<RestoreProgress> Progress { get; private set; } = [];
 
     /// <summary>
-    /// The copies of the last plan, including any that have become active tasks since. Their stores can be read while they are written.
-    /// Replaced, never changed.
+    /// The copies of the last plan, including any that have become active tasks since. Their stores can be read while
+    /// they are written. Replaced, never changed.
     /// </summary>
     public IReadOnlyCollection<StreamTask> Planned { get; private set; } = [];
 
@@ -59,7 +65,9 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     public void RequestReplan() => _mustPlan = true;
 
     /// <summary>Copies until it is cancelled.</summary>
-    /// <exception cref="ClientException">The cluster does not respond. Copies stay as they are, and continue with the next call.</exception>
+    /// <exception cref="ClientException">
+    /// The cluster does not respond. Copies stay as they are, and continue with the next call.
+    /// </exception>
     public async Task RunAsync(CancellationToken stopping)
     {
         if (setup.Options.StandbyReplicas == 0)
@@ -67,7 +75,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             return;
         }
 
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores, values: HeadroomBytes.Instance);
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
+            null, setup.ReadingStores, values: HeadroomBytes.Instance);
         while (true)
         {
             if (_mustPlan)
@@ -109,7 +118,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
 
     /// <summary>Hands over the copies of tasks that this instance now runs.</summary>
     /// <returns>The copies that exist for these tasks.</returns>
-    public async Task<Dictionary<TaskId, ThreadTask>> TakeCopiesAsync(IReadOnlyCollection<TaskId> tasks, CancellationToken cancellation)
+    public async Task<Dictionary<TaskId, ThreadTask>> TakeCopiesAsync(
+        IReadOnlyCollection<TaskId> tasks, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
         try
@@ -180,7 +190,9 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             var lag = consumer.Lag(partition);
             if (position is not null && lag is not null)
             {
-                progress.Add(new RestoreProgress(store.Name, partition.Partition, 0, position.Value, position.Value + lag.Value));
+                progress.Add(
+                    new RestoreProgress(
+                        store.Name, partition.Partition, 0, position.Value, position.Value + lag.Value));
             }
         }
 
@@ -270,6 +282,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         return copy;
     }
 
-    [LoggerMessage(Level = LogLevel.Debug, Message = "This instance of {Application} copies the state of the tasks {Tasks}")]
+    [LoggerMessage(
+        Level = LogLevel.Debug, Message = "This instance of {Application} copies the state of the tasks {Tasks}")]
     private static partial void HasPlanned(ILogger logger, string application, string tasks);
 }

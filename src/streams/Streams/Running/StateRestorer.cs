@@ -37,8 +37,10 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         await AcquireRestoreSlotAsync(cancellation);
         try
         {
-            await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores, values: HeadroomBytes.Instance);
-            // Restore up to the high watermark, not the last stable offset, because the markers of a committed transaction may not have arrived yet.
+            await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
+                null, setup.ReadingStores, values: HeadroomBytes.Instance);
+            // Restore up to the high watermark, not the last stable offset, because the markers of a committed
+            // transaction may not have arrived yet.
             await using var uncommittedReader = setup.Client.CreateConsumer<byte[], byte[]>();
             var ends = await uncommittedReader.EndOffsetsAsync(stores.Keys, cancellation);
             var starts = await consumer.BeginningOffsetsAsync(stores.Keys, cancellation);
@@ -46,7 +48,10 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
             foreach (var (partition, store) in stores)
             {
                 var start = Math.Max(starts[partition], task.Positions.GetValueOrDefault(partition));
-                ReportProgress(partition, new RestoreProgress(store.Name, partition.Partition, start, start, Math.Max(start, ends[partition])));
+                ReportProgress(
+                    partition,
+                    new RestoreProgress(
+                        store.Name, partition.Partition, start, start, Math.Max(start, ends[partition])));
                 store.BeginRestore();
             }
 
@@ -69,7 +74,8 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
 
     public void Dispose() => _restoreSlots.Dispose();
 
-    private static RecordVisitor CreateRestoreVisitor(IManagedStore store) => (in record, timestampMs) => Changelog.Restore(store, record, timestampMs);
+    private static RecordVisitor CreateRestoreVisitor(IManagedStore store) =>
+        (in record, timestampMs) => Changelog.Restore(store, record, timestampMs);
 
     private async Task AcquireRestoreSlotAsync(CancellationToken cancellation)
     {
@@ -84,7 +90,10 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         }
     }
 
-    private async Task ReplayChangelogsAsync(Consumer<byte[], byte[]> consumer, Dictionary<TopicPartition, IManagedStore> stores, CancellationToken cancellation)
+    private async Task ReplayChangelogsAsync(
+        Consumer<byte[], byte[]> consumer,
+        Dictionary<TopicPartition, IManagedStore> stores,
+        CancellationToken cancellation)
     {
         var incomplete = stores.Keys.Where(partition => !_progressByChangelog[partition].IsComplete)
             .ToDictionary(partition => partition, partition => _progressByChangelog[partition].Start);
@@ -117,12 +126,19 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
                 if (progress.IsComplete)
                 {
                     incomplete.Remove(partition);
-                    Restored(setup.Logger, setup.ApplicationId, progress.Store, progress.Partition, progress.End - progress.Start,
+                    Restored(
+                        setup.Logger,
+                        setup.ApplicationId,
+                        progress.Store,
+                        progress.Partition,
+                        progress.End - progress.Start,
                         setup.Options.Time.GetElapsedTime(startedAt));
                 }
                 else if (isReportDue)
                 {
-                    Restoring(setup.Logger, setup.ApplicationId, progress.Store, progress.Partition, progress.Share, progress.Position, progress.End);
+                    Restoring(
+                        setup.Logger, setup.ApplicationId, progress.Store, progress.Partition, progress.Share,
+                        progress.Position, progress.End);
                 }
             }
         }
@@ -137,9 +153,11 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
     [LoggerMessage(Level = LogLevel.Information,
         Message =
             "The application {Application} fetches partition {Partition} of the state store {Store}: {Share:P0}, at offset {Position} of {End}")]
-    private static partial void Restoring(ILogger logger, string application, string store, int partition, double share, long position, long end);
+    private static partial void Restoring(
+        ILogger logger, string application, string store, int partition, double share, long position, long end);
 
     [LoggerMessage(Level = LogLevel.Information,
         Message = "The application {Application} has fetched partition {Partition} of the state store {Store}: {Offsets} offsets in {Time}")]
-    private static partial void Restored(ILogger logger, string application, string store, int partition, long offsets, TimeSpan time);
+    private static partial void Restored(
+        ILogger logger, string application, string store, int partition, long offsets, TimeSpan time);
 }

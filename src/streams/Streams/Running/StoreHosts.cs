@@ -8,7 +8,9 @@ namespace Milena.Streams;
 public sealed record StoreHost(string? Address, bool IsHere);
 
 /// <summary>The instances that have the state of a key.</summary>
-/// <param name="Partition">The key's partition; null while no member of the group has a partition of the store's topics.</param>
+/// <param name="Partition">
+/// The key's partition; null while no member of the group has a partition of the store's topics.
+/// </param>
 /// <param name="Active">The instance that runs its task; null while none does.</param>
 /// <param name="Copies">The instances that keep standby copies of it. A copy may still be catching up.</param>
 public sealed record KeyHosts(int? Partition, StoreHost? Active, IReadOnlyList<StoreHost> Copies);
@@ -16,34 +18,54 @@ public sealed record KeyHosts(int? Partition, StoreHost? Active, IReadOnlyList<S
 /// <summary>Finds the instance that has a key.</summary>
 public static class StoreHosts
 {
-    /// <summary>Asks the cluster which instance has the entry of a key now, so that a query can be sent there.</summary>
+    /// <summary>
+    /// Asks the cluster which instance has the entry of a key now, so that a query can be sent there.
+    /// </summary>
     /// <param name="store">The name of a table's store.</param>
     /// <param name="keys">The format of the keys; null for the format that the table has.</param>
     /// <returns>Null while no instance has it.</returns>
     /// <exception cref="StreamsException">There is no such store.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static async Task<StoreHost?> FindHostAsync<TKey>(
-        this StreamsApplication application, string store, TKey key, ISerde<TKey>? keys = null, CancellationToken cancellation = default) =>
+        this StreamsApplication application,
+        string store,
+        TKey key,
+        ISerde<TKey>? keys = null,
+        CancellationToken cancellation = default) =>
         (await application.LocateAsync(store, key, keys, withCopies: false, cancellation)).Active;
 
-    /// <summary>Asks the cluster for the partition of a key, the instance that has it, and those with copies (<c>queryMetadataForKey</c>).</summary>
+    /// <summary>
+    /// Asks the cluster for the partition of a key, the instance that has it, and those with copies
+    /// (<c>queryMetadataForKey</c>).
+    /// </summary>
     /// <param name="store">The name of a table's store.</param>
     /// <param name="keys">The format of the keys; null for the format that the table has.</param>
     /// <exception cref="StreamsException">There is no such store.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static Task<KeyHosts> FindHostsAsync<TKey>(
-        this StreamsApplication application, string store, TKey key, ISerde<TKey>? keys = null, CancellationToken cancellation = default) =>
+        this StreamsApplication application,
+        string store,
+        TKey key,
+        ISerde<TKey>? keys = null,
+        CancellationToken cancellation = default) =>
         application.LocateAsync(store, key, keys, withCopies: true, cancellation);
 
     /// <param name="withCopies">Whether to find the copies too, which takes planning those of all tasks.</param>
     internal static async Task<KeyHosts> LocateAsync<TKey>(
-        this StreamsApplication application, string store, TKey key, ISerde<TKey>? keys, bool withCopies, CancellationToken cancellation)
+        this StreamsApplication application,
+        string store,
+        TKey key,
+        ISerde<TKey>? keys,
+        bool withCopies,
+        CancellationToken cancellation)
     {
         var setup = application.Setup;
         var subtopology = setup.Subtopologies.FirstOrDefault(subtopology => subtopology.Stores.Contains(store))
             ?? throw new StreamsException($"The application {application.ApplicationId} has no state store '{store}'.");
         var group = await setup.Client.Admin.DescribeGroupAsync(application.ApplicationId, cancellation: cancellation);
-        var assignedTopics = group.Members.SelectMany(member => member.Partitions).Select(partition => partition.Topic).Distinct();
+        var assignedTopics = group.Members.SelectMany(member => member.Partitions)
+            .Select(partition => partition.Topic)
+            .Distinct();
         var topics = setup.GetSourceTopics(subtopology, assignedTopics).ToList();
         if (topics.Count == 0)
         {
@@ -61,7 +83,8 @@ public static class StoreHosts
         StoreHost? activeHost = null;
         if (owner is not null)
         {
-            activeHost = new StoreHost(TaskAssignor.ReadSubscriptionInfo(owner.UserData)?.Address, application.IsMember(owner.Id));
+            activeHost = new StoreHost(
+                TaskAssignor.ReadSubscriptionInfo(owner.UserData)?.Address, application.IsMember(owner.Id));
         }
 
         var needsStandbys = withCopies && setup.Options.StandbyReplicas > 0 && setup.HasState(subtopology);

@@ -14,7 +14,10 @@ public enum StoreResultKind
     /// <summary>Another instance has the key's partition.</summary>
     Elsewhere,
 
-    /// <summary>The application is starting, rebalancing, restoring state or has ended, or the cluster does not respond. Ask again later.</summary>
+    /// <summary>
+    /// The application is starting, rebalancing, restoring state or has ended, or the cluster does not respond. Ask
+    /// again later.
+    /// </summary>
     NotReady,
 }
 
@@ -22,15 +25,20 @@ public enum StoreResultKind
 /// <param name="Kind">Which of the other properties is set.</param>
 /// <param name="Value">The result if it is <see cref="StoreResultKind.Found"/>; else the type's default.</param>
 /// <param name="Address">
-/// With <see cref="StoreResultKind.Elsewhere"/>, the other instance's <see cref="StreamsOptions.ApplicationServer"/> if it has one; else null.
+/// With <see cref="StoreResultKind.Elsewhere"/>, the other instance's <see cref="StreamsOptions.ApplicationServer"/> if
+/// it has one; else null.
 /// </param>
 /// <param name="Reason">With <see cref="StoreResultKind.NotReady"/>, a sentence that says why; else null.</param>
-public sealed record StoreResult<T>(StoreResultKind Kind, T? Value = default, string? Address = null, string? Reason = null);
+public sealed record StoreResult<T>(
+    StoreResultKind Kind, T? Value = default, string? Address = null, string? Reason = null);
 
-/// <summary>Queries for one key that any instance can serve at any time: with the entry, or with where or when to ask again.</summary>
+/// <summary>
+/// Queries for one key that any instance can serve at any time: with the entry, or with where or when to ask again.
+/// </summary>
 /// <remarks>
-/// An entry of this instance is found without a request. Otherwise the cluster is asked which instance has the key, for at most 5 s. That is right
-/// only if the store's keys are those of its input records, and these were partitioned as Milena's and Java's clients do by default (murmur2).
+/// An entry of this instance is found without a request. Otherwise the cluster is asked which instance has the key, for
+/// at most 5 s. That is right only if the store's keys are those of its input records, and these were partitioned as
+/// Milena's and Java's clients do by default (murmur2).
 /// </remarks>
 public static class StoreLookups
 {
@@ -43,21 +51,40 @@ public static class StoreLookups
     public static Task<StoreResult<TValue>> LookupAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, CancellationToken cancellation = default) =>
         ReadOrLocateKeyAsync<TKey, IReadOnlyKeyValueStore<TKey, TValue>, TValue>(
-            application, store, key, table => table.TryGet(key, out var value) ? new(StoreResultKind.Found, value) : null, cancellation);
+            application,
+            store,
+            key,
+            table => table.TryGet(key, out var value) ? new(StoreResultKind.Found, value) : null,
+            cancellation);
 
-    /// <summary>Gets the windows of a key that begin between two times, both included: their starts and values, the earliest first.</summary>
+    /// <summary>
+    /// Gets the windows of a key that begin between two times, both included: their starts and values, the earliest
+    /// first.
+    /// </summary>
     /// <inheritdoc cref="LookupAsync"/>
     public static Task<StoreResult<IReadOnlyList<KeyValuePair<DateTimeOffset, TValue>>>> LookupWindowsAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, DateTimeOffset from, DateTimeOffset to,
         CancellationToken cancellation = default) =>
-        ReadOrLocateKeyAsync(application, store, key, (IReadOnlyWindowStore<TKey, TValue> table) => CreateResultIfAny(table.Fetch(key, from, to)), cancellation);
+        ReadOrLocateKeyAsync(
+            application,
+            store,
+            key,
+            (IReadOnlyWindowStore<TKey, TValue> table) => CreateResultIfAny(table.Fetch(key, from, to)),
+            cancellation);
 
-    /// <summary>Gets the sessions of a key between two times, as <see cref="IReadOnlySessionStore{TKey, TValue}.Fetch"/> does.</summary>
+    /// <summary>
+    /// Gets the sessions of a key between two times, as <see cref="IReadOnlySessionStore{TKey, TValue}.Fetch"/> does.
+    /// </summary>
     /// <inheritdoc cref="LookupAsync"/>
     public static Task<StoreResult<IReadOnlyList<KeyValuePair<Window, TValue>>>> LookupSessionsAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, DateTimeOffset from, DateTimeOffset to,
         CancellationToken cancellation = default) =>
-        ReadOrLocateKeyAsync(application, store, key, (IReadOnlySessionStore<TKey, TValue> table) => CreateResultIfAny(table.Fetch(key, from, to)), cancellation);
+        ReadOrLocateKeyAsync(
+            application,
+            store,
+            key,
+            (IReadOnlySessionStore<TKey, TValue> table) => CreateResultIfAny(table.Fetch(key, from, to)),
+            cancellation);
 
     private static StoreResult<IReadOnlyList<T>>? CreateResultIfAny<T>(IEnumerable<T> entries)
     {
@@ -67,7 +94,11 @@ public static class StoreLookups
 
     /// <param name="read">Returns null if one partition's store lacks the key.</param>
     private static async Task<StoreResult<T>> ReadOrLocateKeyAsync<TKey, TStore, T>(
-        StreamsApplication application, string name, TKey key, Func<TStore, StoreResult<T>?> read, CancellationToken cancellation)
+        StreamsApplication application,
+        string name,
+        TKey key,
+        Func<TStore, StoreResult<T>?> read,
+        CancellationToken cancellation)
         where TStore : class
     {
         application.CheckStoreExists(name);
@@ -92,10 +123,12 @@ public static class StoreLookups
             application.CheckStarted(name);
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             deadline.CancelAfter(LocateTimeout);
-            var (partition, host, _) = await application.LocateAsync(name, key, keys: null, withCopies: false, deadline.Token);
+            var (partition, host, _) = await application.LocateAsync(
+                name, key, keys: null, withCopies: false, deadline.Token);
             if (host is null)
             {
-                return NotReady($"The application {application.ApplicationId} is rebalancing, and no instance has the key now.");
+                return NotReady(
+                    $"The application {application.ApplicationId} is rebalancing, and no instance has the key now.");
             }
 
             if (!host.IsHere)
@@ -110,7 +143,8 @@ public static class StoreLookups
                 return new(StoreResultKind.Absent);
             }
 
-            return NotReady($"The application {application.ApplicationId} still fetches partition {partition} of the state store '{name}'.");
+            return NotReady(
+                $"The application {application.ApplicationId} still fetches partition {partition} of the state store '{name}'.");
         }
         catch (StateNotReadyException e)
         {
@@ -122,7 +156,8 @@ public static class StoreLookups
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return NotReady($"The cluster has not reported within {LocateTimeout.TotalSeconds} s which instance has the key.");
+            return NotReady(
+                $"The cluster has not reported within {LocateTimeout.TotalSeconds} s which instance has the key.");
         }
 
         static StoreResult<T> NotReady(string reason) => new(StoreResultKind.NotReady, Reason: reason);

@@ -5,16 +5,26 @@ namespace Milena.Streams;
 
 /// <summary>The clients of one run of a thread. A thread that restarts after a failure gets new ones.</summary>
 internal sealed record ThreadClients(
-    Consumer<ArraySegment<byte>, ArraySegment<byte>> Consumer, Producer Producer, ProducerOutput Output, Commits Commits, MembershipCheck Membership);
+    Consumer<ArraySegment<byte>, ArraySegment<byte>> Consumer,
+    Producer Producer,
+    ProducerOutput Output,
+    Commits Commits,
+    MembershipCheck Membership);
 
 /// <summary>One member of the application's group. Reads, processes and commits in a loop.</summary>
 /// <remarks>
-/// <see cref="TaskManager"/> opens and closes its tasks, and <see cref="TaskExecutor"/> runs them. The two take turns, so that tasks and stores are
-/// used by one thread at a time.
+/// <see cref="TaskManager"/> opens and closes its tasks, and <see cref="TaskExecutor"/> runs them. The two take turns,
+/// so that tasks and stores are used by one thread at a time.
 /// </remarks>
 /// <param name="number">The thread's index in this instance, from 0.</param>
 internal sealed class StreamThread(
-    int number, ApplicationSetup setup, InternalTopics topics, TaskFactory factory, StandbyTasks standbys, StateRestorer restorer, Action changed)
+    int number,
+    ApplicationSetup setup,
+    InternalTopics topics,
+    TaskFactory factory,
+    StandbyTasks standbys,
+    StateRestorer restorer,
+    Action changed)
 {
     private static readonly TimeSpan MaxIdle = TimeSpan.FromMilliseconds(100);
 
@@ -26,10 +36,14 @@ internal sealed class StreamThread(
     private Consumer<ArraySegment<byte>, ArraySegment<byte>>? _consumer;
     private TaskManager? _tasks;
 
-    /// <summary>The read whose records have not been queued yet. The consumer runs the rebalance callbacks inside it.</summary>
+    /// <summary>
+    /// The read whose records have not been queued yet. The consumer runs the rebalance callbacks inside it.
+    /// </summary>
     private Task<IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>>>? _pendingRead;
 
-    /// <summary>Wakes the thread when a restore has ended or a service has responded. Replaced before the tasks are asked.</summary>
+    /// <summary>
+    /// Wakes the thread when a restore has ended or a service has responded. Replaced before the tasks are asked.
+    /// </summary>
     private volatile TaskCompletionSource _wakeSignal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Stopped → Joining ⇄ Running, and from either back to Stopped.</summary>
@@ -38,7 +52,10 @@ internal sealed class StreamThread(
         /// <summary>No run is under way, or the run is closing its tasks.</summary>
         Stopped,
 
-        /// <summary>The thread waits for an assignment: it has just started, has lost its partitions, or expects those of another thread.</summary>
+        /// <summary>
+        /// The thread waits for an assignment: it has just started, has lost its partitions, or expects those of
+        /// another thread.
+        /// </summary>
         Joining,
 
         /// <summary>The thread has an assignment. Its tasks may still be restoring.</summary>
@@ -54,7 +71,9 @@ internal sealed class StreamThread(
     /// <summary>The thread's member id; null or empty while it is not a member.</summary>
     public string? MemberId => _consumer?.GroupMetadata?.MemberId;
 
-    /// <summary>The records that its tasks have processed, counting those that are processed again after a failure.</summary>
+    /// <summary>
+    /// The records that its tasks have processed, counting those that are processed again after a failure.
+    /// </summary>
     public Throughput Processed { get; } = new(setup.Options.Time);
 
     /// <summary>The records that its tasks have written, without those for changelogs.</summary>
@@ -71,7 +90,8 @@ internal sealed class StreamThread(
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         await using var producer = setup.Client.CreateProducer(setup.GetProducerOptions(number));
         var clients = CreateClients(producer);
-        var tasks = new TaskManager(setup, clients, factory, standbys, restorer, () => _wakeSignal.TrySetResult(), ending.Token);
+        var tasks = new TaskManager(
+            setup, clients, factory, standbys, restorer, () => _wakeSignal.TrySetResult(), ending.Token);
         var executor = new TaskExecutor(setup, clients, tasks, Processed, Committed, changed);
         _consumer = clients.Consumer;
         _tasks = tasks;
@@ -110,7 +130,8 @@ internal sealed class StreamThread(
             finally
             {
                 await _member.LeaveAsync();
-                // Close the tasks that are left even if a store or processor failed to close, because the next run opens the same stores.
+                // Close the tasks that are left even if a store or processor failed to close, because the next run
+                // opens the same stores.
                 await ending.CancelAsync();
                 await ChangeTasksAsync(tasks.DropAllAsync, CancellationToken.None);
             }
@@ -120,7 +141,10 @@ internal sealed class StreamThread(
     /// <summary>Rejoins the group, to report the current state of this instance's standby copies.</summary>
     public void Rejoin() => _consumer?.Rejoin();
 
-    /// <summary>Call it when another thread has left. This thread counts as not joined until the group has shared out that thread's tasks.</summary>
+    /// <summary>
+    /// Call it when another thread has left. This thread counts as not joined until the group has shared out that
+    /// thread's tasks.
+    /// </summary>
     public void ExpectTasks()
     {
         if (TryTransition(State.Running, State.Joining))
@@ -129,7 +153,10 @@ internal sealed class StreamThread(
         }
     }
 
-    /// <summary>Call it after the last run of a thread that does not come back, so that a static member does not reserve its tasks.</summary>
+    /// <summary>
+    /// Call it after the last run of a thread that does not come back, so that a static member does not reserve its
+    /// tasks.
+    /// </summary>
     public Task RetireAsync() => _member.LeaveAsync(isForGood: true);
 
     /// <summary>Completes when the thread has finished the record that it is processing.</summary>
@@ -151,7 +178,8 @@ internal sealed class StreamThread(
 
     private ThreadClients CreateClients(Producer producer)
     {
-        var output = new ProducerOutput(setup.Client, producer, setup.Options.ExactlyOnce, Produced, setup.Options.Traffic);
+        var output =
+            new ProducerOutput(setup.Client, producer, setup.Options.ExactlyOnce, Produced, setup.Options.Traffic);
         var consumerOptions = setup.Reading with
         {
             AutoCommitInterval = TimeSpan.Zero,
@@ -175,8 +203,8 @@ internal sealed class StreamThread(
     }
 
     /// <summary>
-    /// Reports local state as copies, so that it attracts its tasks. With standby copies, only those are reported, because other
-    /// instances plan by them.
+    /// Reports local state as copies, so that it attracts its tasks. With standby copies, only those are reported,
+    /// because other instances plan by them.
     /// </summary>
     private SubscriptionInfo CreateSubscriptionInfo()
     {
@@ -187,7 +215,8 @@ internal sealed class StreamThread(
     private RebalanceCallbacks CreateRebalanceCallbacks(TaskManager tasks, CancellationToken ending) => new()
     {
         Assigned = partitions => ChangeTasksAsync(() => tasks.AssignAsync(partitions), ending),
-        Revoked = partitions => ChangeTasksAsync(() => tasks.RevokeAsync(partitions, areLost: false), CancellationToken.None),
+        Revoked = partitions =>
+            ChangeTasksAsync(() => tasks.RevokeAsync(partitions, areLost: false), CancellationToken.None),
         Lost = partitions =>
         {
             TryTransition(State.Running, State.Joining);
@@ -223,7 +252,9 @@ internal sealed class StreamThread(
         if (sources.Exists(source => source.Pattern is not null))
         {
             var namePatterns = names.Select(name => $"^{Regex.Escape(name)}$");
-            var sourcePatterns = sources.Select(source => source.Pattern).OfType<Regex>().Select(setup.Names.ToEmbeddedPattern);
+            var sourcePatterns = sources.Select(source => source.Pattern)
+                .OfType<Regex>()
+                .Select(setup.Names.ToEmbeddedPattern);
             var alternatives = namePatterns.Concat(sourcePatterns).Select(pattern => $"(?:{pattern})");
             _consumer!.Subscribe(new Regex(string.Join('|', alternatives)), callbacks);
         }
@@ -233,7 +264,8 @@ internal sealed class StreamThread(
         }
     }
 
-    private async Task RunProcessingLoopAsync(TaskManager tasks, TaskExecutor executor, CancellationToken reading, CancellationToken stopping)
+    private async Task RunProcessingLoopAsync(
+        TaskManager tasks, TaskExecutor executor, CancellationToken reading, CancellationToken stopping)
     {
         var hasMoreWork = false;
         while (true)

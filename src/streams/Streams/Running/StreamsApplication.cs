@@ -19,7 +19,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private readonly TaskScheduler _scheduler = ServiceThreads.Inherited;
     private readonly Lock _lock = new();
 
-    /// <summary>For the state and the number of threads. It is separate, so that processing does not wake those who wait for these.</summary>
+    /// <summary>
+    /// For the state and the number of threads. It is separate, so that processing does not wake those who wait for
+    /// these.
+    /// </summary>
     private readonly ChangeSignal _stateChanged = new();
     private readonly Task _running;
     private volatile IReadOnlyList<StreamThread> _threads = [];
@@ -31,7 +34,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private bool _hasEnded;
 
     /// <param name="begins">The application does nothing until this task completes; null to begin at once.</param>
-    internal StreamsApplication(Topology topology, MilenaClient client, string applicationId, StreamsOptions options, Task? begins = null)
+    internal StreamsApplication(
+        Topology topology, MilenaClient client, string applicationId, StreamsOptions options, Task? begins = null)
     {
         options.Check();
         _wantedThreads = options.Threads;
@@ -45,13 +49,19 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     internal ApplicationSetup Setup => _setup;
 
-    /// <summary>Ends every wait in <see cref="DisposeAsync"/>, which a host's services call once more after the host has stopped.</summary>
+    /// <summary>
+    /// Ends every wait in <see cref="DisposeAsync"/>, which a host's services call once more after the host has
+    /// stopped.
+    /// </summary>
     internal CancellationToken GivenUp { get; init; }
 
     /// <summary>Empty until the application has its topics and global tables.</summary>
     internal IReadOnlyList<StreamThread> Threads => _threads;
 
-    /// <summary>The last error after which a loop has tried again, since the application was last <see cref="StreamsState.Running"/>.</summary>
+    /// <summary>
+    /// The last error after which a loop has tried again, since the application was last
+    /// <see cref="StreamsState.Running"/>.
+    /// </summary>
     internal Exception? LastRetriedError => _lastRetriedError;
 
     /// <summary>How often a thread has ended with an error.</summary>
@@ -60,26 +70,36 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     /// <summary>The name of the consumer group, and the prefix of the internal topics.</summary>
     public string ApplicationId => _setup.ApplicationId;
 
-    /// <summary>The number of threads that this instance has now. Zero until it has found its topics and loaded its global tables.</summary>
+    /// <summary>
+    /// The number of threads that this instance has now. Zero until it has found its topics and loaded its global
+    /// tables.
+    /// </summary>
     public int ThreadCount => _threads.Count;
 
-    /// <summary>True between <see cref="PauseAsync"/> and <see cref="Resume"/>. A pause does not change <see cref="State"/>.</summary>
+    /// <summary>
+    /// True between <see cref="PauseAsync"/> and <see cref="Resume"/>. A pause does not change <see cref="State"/>.
+    /// </summary>
     public bool IsPaused => _setup.IsPaused;
 
     /// <summary>The error that ended the application; null if there is none.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>Completes when the application has ended, and throws <see cref="Failure"/> if it did so by itself.</summary>
+    /// <summary>
+    /// Completes when the application has ended, and throws <see cref="Failure"/> if it did so by itself.
+    /// </summary>
     public Task Completion => _running;
 
     /// <summary>The number of dropped records by reason, such as a closed window or a missing key.</summary>
     public IReadOnlyDictionary<string, long> Dropped => _setup.Dropped.Counts;
 
-    /// <summary>The restores in progress; empty while the application is not <see cref="StreamsState.Restoring"/>.</summary>
+    /// <summary>
+    /// The restores in progress; empty while the application is not <see cref="StreamsState.Restoring"/>.
+    /// </summary>
     public IReadOnlyCollection<RestoreProgress> Restoring => _restorer.Running;
 
     /// <summary>
-    /// The state of other instances' tasks that this one copies, and how far the copies are. See <see cref="StreamsOptions.StandbyReplicas"/>.
+    /// The state of other instances' tasks that this one copies, and how far the copies are. See
+    /// <see cref="StreamsOptions.StandbyReplicas"/>.
     /// </summary>
     public IReadOnlyCollection<RestoreProgress> Copies => _standbys?.Progress ?? [];
 
@@ -113,12 +133,17 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <summary>Waits until the application processes records.</summary>
     /// <exception cref="StreamsException">It has ended before.</exception>
-    public Task WhenRunningAsync(CancellationToken cancellation = default) => WaitUntilAsync(() => State == StreamsState.Running, cancellation);
+    public Task WhenRunningAsync(CancellationToken cancellation = default) =>
+        WaitUntilAsync(() => State == StreamsState.Running, cancellation);
 
-    /// <summary>Adds or removes threads of this instance. A removed thread commits, and the group gives its tasks to other threads.</summary>
+    /// <summary>
+    /// Adds or removes threads of this instance. A removed thread commits, and the group gives its tasks to other
+    /// threads.
+    /// </summary>
     /// <remarks>
-    /// A task that is on its way to a new thread is not among this instance's, so the tables of <see cref="StoreQueries"/> lack its keys meanwhile.
-    /// The queries of <see cref="StoreLookups"/> say <see cref="StoreResultKind.NotReady"/> for them.
+    /// A task that is on its way to a new thread is not among this instance's, so the tables of
+    /// <see cref="StoreQueries"/> lack its keys meanwhile. The queries of <see cref="StoreLookups"/> say
+    /// <see cref="StoreResultKind.NotReady"/> for them.
     /// </remarks>
     /// <param name="count">The number of threads from now on. It replaces <see cref="StreamsOptions.Threads"/>.</param>
     /// <param name="cancellation">Cancels only the wait.</param>
@@ -133,10 +158,13 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         return WaitUntilAsync(() => _threads.Count == _wantedThreads, cancellation);
     }
 
-    /// <summary>Stops processing records and running scheduled actions in this instance, until <see cref="Resume"/>.</summary>
+    /// <summary>
+    /// Stops processing records and running scheduled actions in this instance, until <see cref="Resume"/>.
+    /// </summary>
     /// <remarks>
-    /// The instance keeps its tasks, commits what it has processed, restores state, updates global tables and serves queries. Calls of services
-    /// that are under way still finish. A step of the topology must not wait for the result, because the result waits for the step.
+    /// The instance keeps its tasks, commits what it has processed, restores state, updates global tables and serves
+    /// queries. Calls of services that are under way still finish. A step of the topology must not wait for the result,
+    /// because the result waits for the step.
     /// </remarks>
     /// <param name="cancellation">Cancels only the wait.</param>
     /// <returns>Completes when each thread has finished its current record.</returns>
@@ -146,7 +174,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         return Task.WhenAll(_threads.Select(thread => thread.WhenBetweenRecordsAsync(look: null, cancellation)));
     }
 
-    /// <summary>Continues with the next record after <see cref="PauseAsync"/>. Does nothing if the application is not paused.</summary>
+    /// <summary>
+    /// Continues with the next record after <see cref="PauseAsync"/>. Does nothing if the application is not paused.
+    /// </summary>
     public void Resume() => _setup.IsPaused = false;
 
     /// <summary>Commits the application's progress, and stops it.</summary>
@@ -162,8 +192,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     }
 
     /// <summary>
-    /// Completes when the state, the tasks or the standby copies have changed, a thread has processed records or committed, a global table has
-    /// been updated, or a loop has failed.
+    /// Completes when the state, the tasks or the standby copies have changed, a thread has processed records or
+    /// committed, a global table has been updated, or a loop has failed.
     /// </summary>
     internal Task NextChange() => _setup.Changed.Next();
 
@@ -174,11 +204,14 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     {
         if (!_setup.Topology.Stores.ContainsKey(name))
         {
-            throw new StreamsException($"The application {ApplicationId} has no state store '{name}'. Give a table a name to query it.");
+            throw new StreamsException(
+                $"The application {ApplicationId} has no state store '{name}'. Give a table a name to query it.");
         }
     }
 
-    /// <exception cref="StateNotReadyException">The application has ended, or does not know yet which part of the store it has.</exception>
+    /// <exception cref="StateNotReadyException">
+    /// The application has ended, or does not know yet which part of the store it has.
+    /// </exception>
     internal void CheckStarted(string name)
     {
         var state = State;
@@ -186,7 +219,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         {
             var reason = Failure is null ? "" : $" ({Failure.Message})";
             throw new StateNotReadyException(
-                $"The application {ApplicationId} has ended{reason}, and its state store '{name}' with it.", state, Failure);
+                $"The application {ApplicationId} has ended{reason}, and its state store '{name}' with it.",
+                state,
+                Failure);
         }
 
         if (state != StreamsState.Starting)
@@ -204,7 +239,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>Checks that <see cref="GetLocalStores"/> is complete, so that a key that it lacks is really absent.</summary>
+    /// <summary>
+    /// Checks that <see cref="GetLocalStores"/> is complete, so that a key that it lacks is really absent.
+    /// </summary>
     /// <param name="withCopies">Whether standby copies were searched too.</param>
     /// <exception cref="StateNotReadyException">The stores may be incomplete.</exception>
     internal void CheckStoreComplete(string name, bool withCopies)
@@ -216,7 +253,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
 
         var restoring = _threads.SelectMany(thread => thread.Tasks)
-            .Where(task => !task.IsRestored && task.Task.Stores.ContainsKey(name)).Select(task => task.Task.Id.Partition).Order().ToList();
+            .Where(task => !task.IsRestored && task.Task.Stores.ContainsKey(name))
+            .Select(task => task.Task.Id.Partition)
+            .Order()
+            .ToList();
         if (restoring.Count > 0)
         {
             throw new StateNotReadyException(
@@ -229,7 +269,11 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             return;
         }
 
-        var copying = GetStandbysWithStore(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy => copy.Id.Partition).Order().ToList();
+        var copying = GetStandbysWithStore(name)
+            .Where(copy => !_standbys!.IsReady(copy.Id))
+            .Select(copy => copy.Id.Partition)
+            .Order()
+            .ToList();
         if (copying.Count > 0)
         {
             throw new StateNotReadyException(
@@ -256,7 +300,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         return tasks.Select(task => task.Stores[name]);
     }
 
-    /// <summary>Whether this instance has a standby copy of a task, and it lacks no more than the acceptable lag.</summary>
+    /// <summary>
+    /// Whether this instance has a standby copy of a task, and it lacks no more than the acceptable lag.
+    /// </summary>
     internal bool HasCopy(TaskId task) => _standbys?.IsReady(task) == true;
 
     /// <summary>The restored tasks of this instance that have a store.</summary>
@@ -312,7 +358,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs all loops. They end when the application is stopped, and the first permanent failure stops it.</summary>
+    /// <summary>
+    /// Runs all loops. They end when the application is stopped, and the first permanent failure stops it.
+    /// </summary>
     private async Task RunLoopsAsync(Task begins)
     {
         var stopping = _stopping.Token;
@@ -321,7 +369,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         stopping.ThrowIfCancellationRequested();
         var globalTablesLoaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         // Do not retry once the global tables are loaded: tasks then use their stores, and a retry would replace them.
-        var globalTablesLoop = RunWithRetriesAsync(() => _globalTables.RunAsync(globalTablesLoaded, stopping), e => IsUnreachable(e) && !globalTablesLoaded.Task.IsCompleted, NotReady);
+        var globalTablesLoop = RunWithRetriesAsync(
+            () => _globalTables.RunAsync(globalTablesLoaded, stopping),
+            e => IsUnreachable(e) && !globalTablesLoaded.Task.IsCompleted,
+            NotReady);
         await Task.WhenAny(globalTablesLoaded.Task, globalTablesLoop);
         if (!globalTablesLoaded.Task.IsCompleted)
         {
@@ -333,21 +384,30 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         using var standbys = new StandbyTasks(_setup, factory, TriggerRebalance);
         _standbys = standbys;
 
-        IEnumerable<Watermark> GetWatermarks() => _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All);
-        var writerMonitor = new WriterMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is not null));
-        var upstreamMonitor = new UpstreamMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is null));
+        IEnumerable<Watermark> GetWatermarks() =>
+            _threads.SelectMany(thread => thread.Tasks).SelectMany(task => task.Task.Context.Watermarks.All);
+        var writerMonitor =
+            new WriterMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is not null));
+        var upstreamMonitor =
+            new UpstreamMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is null));
         await Task.WhenAll(
         [
-            RunThreadsAsync(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, NotifyStateChanged)),
+            RunThreadsAsync(
+                number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, NotifyStateChanged)),
             RunWithRetriesAsync(() => standbys.RunAsync(stopping), IsUnreachable, NotCopying),
             RunWithRetriesAsync(() => writerMonitor.RunAsync(stopping), _ => true, NotWatching),
             RunWithRetriesAsync(() => upstreamMonitor.RunAsync(stopping), _ => true, NotWatching),
-            RunWithRetriesAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping), _ => true, NotCleaned),
+            RunWithRetriesAsync(
+                () => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping),
+                _ => true,
+                NotCleaned),
             globalTablesLoop,
         ]);
     }
 
-    /// <summary>Keeps as many threads running as are wanted. The newest is removed first, so a thread's number is its index.</summary>
+    /// <summary>
+    /// Keeps as many threads running as are wanted. The newest is removed first, so a thread's number is its index.
+    /// </summary>
     private async Task RunThreadsAsync(Func<int, StreamThread> create)
     {
         var runs = new Stack<(Task Ended, CancellationTokenSource Removing)>();
@@ -359,7 +419,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 var wanted = _wantedThreads;
                 if (runs.Count < wanted)
                 {
-                    // Publish the threads together and before they run, so that no query takes a part of the state for all of it.
+                    // Publish the threads together and before they run, so that no query takes a part of the state for
+                    // all of it.
                     _threads = [.. _threads, .. Enumerable.Range(runs.Count, wanted - runs.Count).Select(create)];
                     while (runs.Count < wanted)
                     {
@@ -456,7 +517,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <param name="ending">Ends the loop; null if it ends with the application.</param>
     private Task RunWithRetriesAsync(
-        Func<Task> run, Func<Exception, bool> canRetry, Action<ILogger, Exception, string, TimeSpan> logRetry, CancellationToken? ending = null)
+        Func<Task> run,
+        Func<Exception, bool> canRetry,
+        Action<ILogger, Exception, string, TimeSpan> logRetry,
+        CancellationToken? ending = null)
     {
         var stopping = ending ?? _stopping.Token;
         var loop = SupervisedLoop.Restarts(ReportRetry).Unless(error => !canRetry(error), StopWithFailure)
@@ -489,7 +553,9 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Error, Message = "The application {Application} has failed and ends")]
     private static partial void Failed(ILogger logger, Exception error, string application);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} cannot begin yet, and tries again in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} cannot begin yet, and tries again in {Pause}")]
     private static partial void NotReady(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(Level = LogLevel.Warning,
@@ -507,7 +573,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private static partial void NotCleaned(ILogger logger, Exception error, string application, TimeSpan pause);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "A thread of the application {Application} has failed. It goes on at the last commit in {Pause}")]
+        Level = LogLevel.Warning,
+        Message = "A thread of the application {Application} has failed. It goes on at the last commit in {Pause}")]
     private static partial void Restarting(ILogger logger, Exception error, string application, TimeSpan pause);
 }
 
@@ -518,10 +585,12 @@ public static class StreamsStarting
     /// <param name="client">The client for the cluster. Dispose it after the application.</param>
     /// <param name="applicationId">The name of the consumer group, and the prefix of the internal topics.</param>
     /// <exception cref="ArgumentException">The options are out of range, or contradict each other.</exception>
-    public static StreamsApplication Start(this StreamsBuilder builder, MilenaClient client, string applicationId, StreamsOptions? options = null) =>
+    public static StreamsApplication Start(
+        this StreamsBuilder builder, MilenaClient client, string applicationId, StreamsOptions? options = null) =>
         builder.Build().Start(client, applicationId, options);
 
     /// <inheritdoc cref="Start(StreamsBuilder, MilenaClient, string, StreamsOptions)"/>
-    public static StreamsApplication Start(this Topology topology, MilenaClient client, string applicationId, StreamsOptions? options = null) =>
+    public static StreamsApplication Start(
+        this Topology topology, MilenaClient client, string applicationId, StreamsOptions? options = null) =>
         new(topology, client, applicationId, options ?? new StreamsOptions());
 }

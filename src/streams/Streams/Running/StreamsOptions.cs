@@ -6,26 +6,30 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// How an application runs. Names in parentheses are those of Kafka Streams, whose defaults these are unless the text says otherwise.
+/// How an application runs. Names in parentheses are those of Kafka Streams, whose defaults these are unless the text
+/// says otherwise.
 /// </summary>
 public sealed record StreamsOptions
 {
     /// <summary>
-    /// Processes each record exactly once, despite failures: output, state changes and offsets are committed in one transaction
-    /// (<c>processing.guarantee</c> set to <c>exactly_once_v2</c>).
+    /// Processes each record exactly once, despite failures: output, state changes and offsets are committed in one
+    /// transaction (<c>processing.guarantee</c> set to <c>exactly_once_v2</c>).
     /// </summary>
     /// <remarks>
-    /// Readers see the results once they are committed, if they read committed records alone (<see cref="ConsumerOptions.ReadCommitted"/>). It needs
-    /// Milena, or Apache Kafka from 4.0 on, and the right to use transactional ids that begin with the application's.
+    /// Readers see the results once they are committed, if they read committed records alone
+    /// (<see cref="ConsumerOptions.ReadCommitted"/>). It needs Milena, or Apache Kafka from 4.0 on, and the right to
+    /// use transactional ids that begin with the application's.
     /// </remarks>
     public bool ExactlyOnce { get; init; }
 
-    /// <summary>Threads that share the tasks of this instance at its start, at least 1 (<c>num.stream.threads</c>).</summary>
+    /// <summary>
+    /// Threads that share the tasks of this instance at its start, at least 1 (<c>num.stream.threads</c>).
+    /// </summary>
     public int Threads { get; init; } = 1;
 
     /// <summary>
-    /// How often the application commits: every 30 s, and every 100 ms with <see cref="ExactlyOnce"/> (<c>commit.interval.ms</c>). After a crash, the
-    /// records since the last commit are processed again.
+    /// How often the application commits: every 30 s, and every 100 ms with <see cref="ExactlyOnce"/>
+    /// (<c>commit.interval.ms</c>). After a crash, the records since the last commit are processed again.
     /// </summary>
     public TimeSpan CommitInterval
     {
@@ -38,35 +42,47 @@ public sealed record StreamsOptions
 
     private TimeSpan DefaultCommitInterval => ExactlyOnce ? TimeSpan.FromMilliseconds(100) : TimeSpan.FromSeconds(30);
 
-    /// <summary>How often the application deletes processed records from its repartition topics (<c>repartition.purge.interval.ms</c>).</summary>
+    /// <summary>
+    /// How often the application deletes processed records from its repartition topics
+    /// (<c>repartition.purge.interval.ms</c>).
+    /// </summary>
     public TimeSpan PurgeInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long a task waits for the records of one partition while others have some, so that it can take them in the order of their times
-    /// (<c>max.task.idle.ms</c>).
+    /// How long a task waits for the records of one partition while others have some, so that it can take them in the
+    /// order of their times (<c>max.task.idle.ms</c>).
     /// </summary>
-    /// <remarks>With zero it waits only for records that are in the topic already. A negative time never waits.</remarks>
+    /// <remarks>
+    /// With zero it waits only for records that are in the topic already. A negative time never waits.
+    /// </remarks>
     public TimeSpan MaxTaskIdle { get; init; }
 
-    /// <summary>Records of one partition that may wait for their task (<c>buffered.records.per.partition</c>).</summary>
+    /// <summary>
+    /// Records of one partition that may wait for their task (<c>buffered.records.per.partition</c>).
+    /// </summary>
     public int MaxWaitingRecords { get; init; } = 1000;
 
     /// <summary>Where topics begin for which the group has committed nothing (<c>auto.offset.reset</c>).</summary>
     public OffsetReset OffsetReset { get; init; } = OffsetReset.Earliest;
 
-    /// <summary>Replicas of the topics that the application creates for itself; null for the brokers' default (<c>replication.factor</c>).</summary>
+    /// <summary>
+    /// Replicas of the topics that the application creates for itself; null for the brokers' default
+    /// (<c>replication.factor</c>).
+    /// </summary>
     public int? ReplicationFactor { get; init; }
 
     /// <summary>
-    /// The bytes of changes that each store buffers until a commit. Only the last buffered change of a key is written to the changelog
-    /// (<c>statestore.cache.max.bytes</c>).
+    /// The bytes of changes that each store buffers until a commit. Only the last buffered change of a key is written
+    /// to the changelog (<c>statestore.cache.max.bytes</c>).
     /// </summary>
-    /// <remarks>With zero, each change is emitted at once, and written at once unless it may cause the call of a service.</remarks>
+    /// <remarks>
+    /// With zero, each change is emitted at once, and written at once unless it may cause the call of a service.
+    /// </remarks>
     public long CacheBytes { get; init; } = 10 << 20;
 
     /// <summary>
-    /// Whether tables emit each update at once. If false, they emit only the last update of each key, at a commit or when <see cref="CacheBytes"/> is
-    /// full, like Kafka Streams.
+    /// Whether tables emit each update at once. If false, they emit only the last update of each key, at a commit or
+    /// when <see cref="CacheBytes"/> is full, like Kafka Streams.
     /// </summary>
     public bool EmitsEagerly { get; init; } = true;
 
@@ -74,12 +90,18 @@ public sealed record StreamsOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool TellsAtOnce { get => EmitsEagerly; init => EmitsEagerly = value; }
 
-    /// <summary>Takes state that outgrows <see cref="StateMemoryBytes"/>; without one, all state stays in memory.</summary>
+    /// <summary>
+    /// Takes state that outgrows <see cref="StateMemoryBytes"/>; without one, all state stays in memory.
+    /// </summary>
     public IStateDisk? Disk { get; init; }
 
-    /// <summary>Where cleanly closed tasks save their state, so that the next start restores only the later changes (<c>state.dir</c>).</summary>
+    /// <summary>
+    /// Where cleanly closed tasks save their state, so that the next start restores only the later changes
+    /// (<c>state.dir</c>).
+    /// </summary>
     /// <remarks>
-    /// Null for the folder of the <see cref="Disk"/>; without that folder, nothing is saved. Must be on the same file system as that folder.
+    /// Null for the folder of the <see cref="Disk"/>; without that folder, nothing is saved. Must be on the same file
+    /// system as that folder.
     /// </remarks>
     public string? StateDirectory { get; init; }
 
@@ -87,10 +109,12 @@ public sealed record StreamsOptions
     public long StateMemoryBytes { get; init; } = 256 << 20;
 
     /// <summary>
-    /// How many other instances keep a standby copy of each task's state, so that one of them can take over the task at once
-    /// (<c>num.standby.replicas</c>).
+    /// How many other instances keep a standby copy of each task's state, so that one of them can take over the task at
+    /// once (<c>num.standby.replicas</c>).
     /// </summary>
-    /// <remarks>Requires at least this many instances plus one, all with the same options, and memory for the copies.</remarks>
+    /// <remarks>
+    /// Requires at least this many instances plus one, all with the same options, and memory for the copies.
+    /// </remarks>
     public int StandbyReplicas { get; init; }
 
     /// <summary>Another name for <see cref="StandbyReplicas"/>, for programs written against 0.3.0.</summary>
@@ -98,20 +122,21 @@ public sealed record StreamsOptions
     public int StandbyCopies { get => StandbyReplicas; init => StandbyReplicas = value; }
 
     /// <summary>
-    /// Where this instance runs, such as <c>zone</c> and <c>rack</c> (<c>client.tag.*</c>). Standby copies go to instances that differ in as many
-    /// tags as possible from the instance of their task, and from each other. All tags count (<c>rack.aware.assignment.tags</c>).
+    /// Where this instance runs, such as <c>zone</c> and <c>rack</c> (<c>client.tag.*</c>). Standby copies go to
+    /// instances that differ in as many tags as possible from the instance of their task, and from each other. All tags
+    /// count (<c>rack.aware.assignment.tags</c>).
     /// </summary>
     public IReadOnlyDictionary<string, string> Tags { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// A standby copy with at most this lag counts as caught up. With standby copies, a task moves to a new instance only after its copy there has
-    /// caught up (<c>acceptable.recovery.lag</c>).
+    /// A standby copy with at most this lag counts as caught up. With standby copies, a task moves to a new instance
+    /// only after its copy there has caught up (<c>acceptable.recovery.lag</c>).
     /// </summary>
     public long AcceptableLag { get; init; } = 10_000;
 
     /// <summary>
-    /// Where other instances reach this one to query its tables: <c>host:port</c> or a URL. The library does not listen there itself
-    /// (<c>application.server</c>).
+    /// Where other instances reach this one to query its tables: <c>host:port</c> or a URL. The library does not listen
+    /// there itself (<c>application.server</c>).
     /// </summary>
     public string? ApplicationServer { get; init; }
 
@@ -121,39 +146,56 @@ public sealed record StreamsOptions
     /// <summary>Decides about records whose processing throws (<c>processing.exception.handler</c>).</summary>
     public Func<FailedRecord, ErrorResponse> OnUnprocessed { get; init; } = _ => ErrorResponse.Fail;
 
-    /// <summary>The topic for skipped records. Headers describe the error (<c>errors.dead.letter.queue.topic.name</c>).</summary>
+    /// <summary>
+    /// The topic for skipped records. Headers describe the error (<c>errors.dead.letter.queue.topic.name</c>).
+    /// </summary>
     public string? DeadLetterTopic { get; init; }
 
     /// <summary>
-    /// Decides what happens after a thread has failed (<c>StreamsUncaughtExceptionHandler</c>). Lost connections and rebalances are not failures.
+    /// Decides what happens after a thread has failed (<c>StreamsUncaughtExceptionHandler</c>). Lost connections and
+    /// rebalances are not failures.
     /// </summary>
     /// <remarks>
-    /// By default the application stops, unless the memory was short or a step did not reach the cluster: then the thread tries again.
+    /// By default the application stops, unless the memory was short or a step did not reach the cluster: then the
+    /// thread tries again.
     /// </remarks>
     public Func<Exception, FailureResponse> OnFailure { get; init; } = error =>
         ErrorClassifier.IsTransient(error) ? FailureResponse.Restart : FailureResponse.Stop;
 
     /// <summary>
-    /// Receives the progress of restoring each store partition: at the start, after each batch and at the end (<c>StateRestoreListener</c>).
+    /// Receives the progress of restoring each store partition: at the start, after each batch and at the end
+    /// (<c>StateRestoreListener</c>).
     /// </summary>
-    /// <remarks>It is called from several threads. An exception from it ends the thread whose task is being restored.</remarks>
+    /// <remarks>
+    /// It is called from several threads. An exception from it ends the thread whose task is being restored.
+    /// </remarks>
     public Action<RestoreProgress> OnRestoring { get; init; } = _ => { };
 
     /// <summary>
-    /// Makes this instance a static member, which keeps its tasks if it is away for less than the session timeout (<c>group.instance.id</c>).
+    /// Makes this instance a static member, which keeps its tasks if it is away for less than the session timeout
+    /// (<c>group.instance.id</c>).
     /// </summary>
     public string? InstanceId { get; init; }
 
-    /// <summary>If true, the <see cref="InstanceId"/> does not reserve tasks. It is used only to clean up what an earlier run left behind.</summary>
+    /// <summary>
+    /// If true, the <see cref="InstanceId"/> does not reserve tasks. It is used only to clean up what an earlier run
+    /// left behind.
+    /// </summary>
     internal bool ReleasesMembership { get; init; }
 
-    /// <summary>Start offsets for partitions without a committed offset. Partitions that it omits use <see cref="OffsetReset"/>.</summary>
+    /// <summary>
+    /// Start offsets for partitions without a committed offset. Partitions that it omits use <see cref="OffsetReset"/>.
+    /// </summary>
     /// <remarks>
-    /// Only the member that owns a partition applies the offset, so no instance can rewind a partition that another has read meanwhile.
+    /// Only the member that owns a partition applies the offset, so no instance can rewind a partition that another has
+    /// read meanwhile.
     /// </remarks>
     internal Func<CancellationToken, Task<IReadOnlyDictionary<Model.TopicPartition, long>>>? FirstOffsets { get; init; }
 
-    /// <summary>By topic, the stores that keep its rows under its keys, and must not miss a deletion; null for none. Needs exactly-once.</summary>
+    /// <summary>
+    /// By topic, the stores that keep its rows under its keys, and must not miss a deletion; null for none. Needs
+    /// exactly-once.
+    /// </summary>
     internal ILookup<string, string>? Tables { get; init; }
 
     /// <summary>The other applications that windows and joins wait for; null for none.</summary>
@@ -162,39 +204,58 @@ public sealed record StreamsOptions
     /// <summary>Gets the reason and the source of each dropped record, on the thread of its task.</summary>
     internal Action<string, (Model.TopicPartition Partition, long Offset)?>? OnDropped { get; init; }
 
-    /// <summary>Gets the topic and the number of records of each read. An application calls it only with <see cref="Traffic"/>.</summary>
+    /// <summary>
+    /// Gets the topic and the number of records of each read. An application calls it only with <see cref="Traffic"/>.
+    /// </summary>
     internal Action<string, int>? OnRead { get; init; }
 
     /// <summary>Counts records by topic; null to count none.</summary>
     internal TopicTraffic? Traffic { get; init; }
 
-    /// <summary>Where earlier runs of the application have failed, for an owner that starts it again; null for a first run.</summary>
+    /// <summary>
+    /// Where earlier runs of the application have failed, for an owner that starts it again; null for a first run.
+    /// </summary>
     internal Retries? Retries { get; init; }
 
-    /// <summary>Gets the bytes by which state in memory is about to grow, or has shrunk. It throws to refuse growth.</summary>
+    /// <summary>
+    /// Gets the bytes by which state in memory is about to grow, or has shrunk. It throws to refuse growth.
+    /// </summary>
     internal Action<long>? ReserveMemory { get; init; }
 
-    /// <summary>Whether a thread that fails at a record commits the work before it, as <see cref="Streams.Retries"/> describes.</summary>
+    /// <summary>
+    /// Whether a thread that fails at a record commits the work before it, as <see cref="Streams.Retries"/> describes.
+    /// </summary>
     /// <remarks>
-    /// Only for topologies whose changes all wait in the changelogs' buffers: with a cache, and without held updates, calls of services,
-    /// versioned stores and suppression. Their serdes must not use headers.
+    /// Only for topologies whose changes all wait in the changelogs' buffers: with a cache, and without held updates,
+    /// calls of services, versioned stores and suppression. Their serdes must not use headers.
     /// </remarks>
     internal bool CommitsAtFailure { get; init; }
 
-    /// <summary>How records are read. The application overrides auto-commit, the assignors, the offset reset and the instance id.</summary>
+    /// <summary>
+    /// How records are read. The application overrides auto-commit, the assignors, the offset reset and the instance
+    /// id.
+    /// </summary>
     public ConsumerOptions Consumer { get; init; } = new() { MaxBatchRecords = 2000 };
 
     /// <summary>How records are written. The application sets the transactional id itself.</summary>
     /// <remarks>
-    /// After a crash, readers wait for an open transaction until its time-out, which is 10 s here: it has to be longer than
-    /// <see cref="CommitInterval"/> and the longest call of a service.
+    /// After a crash, readers wait for an open transaction until its time-out, which is 10 s here: it has to be longer
+    /// than <see cref="CommitInterval"/> and the longest call of a service.
     /// </remarks>
-    public ProducerOptions Producer { get; init; } = new() { Linger = TimeSpan.FromMilliseconds(100), TransactionTimeout = TimeSpan.FromSeconds(10) };
+    public ProducerOptions Producer { get; init; } = new()
+    {
+        Linger = TimeSpan.FromMilliseconds(100),
+        TransactionTimeout = TimeSpan.FromSeconds(10),
+    };
 
-    /// <summary>Where the application logs, in the category <c>Milena.Streams</c>. By default nothing is logged.</summary>
+    /// <summary>
+    /// Where the application logs, in the category <c>Milena.Streams</c>. By default nothing is logged.
+    /// </summary>
     public ILoggerFactory Logs { get; init; } = NullLoggerFactory.Instance;
 
-    /// <summary>The clock for commits, pauses and scheduled actions. Windows follow the timestamps of records instead.</summary>
+    /// <summary>
+    /// The clock for commits, pauses and scheduled actions. Windows follow the timestamps of records instead.
+    /// </summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <exception cref="ArgumentException">The options are out of range, or contradict each other.</exception>

@@ -8,12 +8,14 @@ namespace Milena.Streams;
 /// <param name="Address">As <see cref="StreamsOptions.ApplicationServer"/>.</param>
 /// <param name="Copies">The tasks of which it has a copy of the state.</param>
 /// <param name="Ready">The tasks whose copies have caught up to the acceptable lag.</param>
-internal sealed record SubscriptionInfo(string Instance, string? Address, IReadOnlyCollection<TaskId> Copies, IReadOnlyCollection<TaskId> Ready)
+internal sealed record SubscriptionInfo(
+    string Instance, string? Address, IReadOnlyCollection<TaskId> Copies, IReadOnlyCollection<TaskId> Ready)
 {
     /// <summary>Its <see cref="StreamsOptions.Tags"/>, each as <see cref="FormatTag"/> writes it.</summary>
     public IReadOnlyCollection<string> Tags { get; init; } = [];
 
-    public static string FormatTag(KeyValuePair<string, string> tag) => $"{Uri.EscapeDataString(tag.Key)}={Uri.EscapeDataString(tag.Value)}";
+    public static string FormatTag(KeyValuePair<string, string> tag) =>
+        $"{Uri.EscapeDataString(tag.Key)}={Uri.EscapeDataString(tag.Value)}";
 
     /// <summary>Encodes it as four lines of UTF-8.</summary>
     /// <remarks>
@@ -23,7 +25,8 @@ internal sealed record SubscriptionInfo(string Instance, string? Address, IReadO
     /// line 3  the tasks with copies, as "0_1 0_2"
     /// line 4  the tasks whose copies are ready, followed by the tags
     /// </code>
-    /// The tags have no line of their own, because earlier versions require four lines. They skip words that name no task.
+    /// The tags have no line of their own, because earlier versions require four lines. They skip words that name no
+    /// task.
     /// </remarks>
     public byte[] Write()
     {
@@ -48,7 +51,8 @@ internal sealed record SubscriptionInfo(string Instance, string? Address, IReadO
         };
     }
 
-    private static List<TaskId> ParseTaskIds(string text) => [.. text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(ParseTaskId).OfType<TaskId>()];
+    private static List<TaskId> ParseTaskIds(string text) =>
+        [.. text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(ParseTaskId).OfType<TaskId>()];
 
     private static TaskId? ParseTaskId(string text)
     {

@@ -5,13 +5,16 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// Assigns whole tasks, each with all its partitions. It is sticky and cooperative, and prefers instances that have a copy of a task's state.
+/// Assigns whole tasks, each with all its partitions. It is sticky and cooperative, and prefers instances that have a
+/// copy of a task's state.
 /// </summary>
 /// <remarks>
-/// It delegates to the cooperative sticky assignor, so a task is a <see cref="TopicPartition"/> here: the topic is the id of its subtopology.
+/// It delegates to the cooperative sticky assignor, so a task is a <see cref="TopicPartition"/> here: the topic is the
+/// id of its subtopology.
 /// </remarks>
 /// <param name="describe">Returns the data that this instance sends to the group.</param>
-internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics internalTopics, Func<SubscriptionInfo> describe) : Assignor
+internal sealed class TaskAssignor(
+    ApplicationSetup setup, InternalTopics internalTopics, Func<SubscriptionInfo> describe) : Assignor
 {
     /// <summary>The size of the cooperative sticky assignor's user data, which comes first.</summary>
     private const int GenerationBytes = sizeof(int);
@@ -34,30 +37,41 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         return SubscriptionInfo.Read(data.Span[GenerationBytes..]);
     }
 
-    /// <summary>Adapts the internal topics to the tasks, so that each task's changelog partitions exist before it is assigned.</summary>
-    /// <exception cref="StreamsException">A topic has more partitions than before, which would separate its keys from their state.</exception>
+    /// <summary>
+    /// Adapts the internal topics to the tasks, so that each task's changelog partitions exist before it is assigned.
+    /// </summary>
+    /// <exception cref="StreamsException">
+    /// A topic has more partitions than before, which would separate its keys from their state.
+    /// </exception>
     internal override Task PrepareAsync(IReadOnlyDictionary<string, AssignableTopic> topics) =>
-        internalTopics.ReconcileIfChangedAsync(topics.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions), CancellationToken.None);
+        internalTopics.ReconcileIfChangedAsync(
+            topics.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions), CancellationToken.None);
 
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
         var sourceTopics = setup.Subtopologies.ToDictionary(
-            subtopology => GetPseudoTopic(subtopology.Id), subtopology => setup.GetSourceTopics(subtopology, topics.Keys).ToList());
-        var subtopologies = sourceTopics.ToDictionary(sources => sources.Key, sources => new AssignableTopic(CountTasks(sources.Value)));
-        var taskOwners = members.Select(member => member with { Topics = [.. subtopologies.Keys], Owned = [.. ToTasks(member.Owned)] }).ToList();
+            subtopology => GetPseudoTopic(subtopology.Id),
+            subtopology => setup.GetSourceTopics(subtopology, topics.Keys).ToList());
+        var subtopologies = sourceTopics.ToDictionary(
+            sources => sources.Key, sources => new AssignableTopic(CountTasks(sources.Value)));
+        var taskOwners = members.Select(
+            member => member with { Topics = [.. subtopologies.Keys], Owned = [.. ToTasks(member.Owned)] }).ToList();
 
         var assignment = CooperativeSticky.Assign(taskOwners, subtopologies);
         if (setup.Options.StandbyReplicas > 0)
         {
-            var stateful = setup.Subtopologies.Where(setup.HasState).Select(subtopology => GetPseudoTopic(subtopology.Id)).ToHashSet();
+            var stateful = setup.Subtopologies.Where(setup.HasState)
+                .Select(subtopology => GetPseudoTopic(subtopology.Id))
+                .ToHashSet();
             KeepUntilCopied(assignment, taskOwners, task => stateful.Contains(task.Topic));
         }
 
         PreferCopies(assignment, taskOwners);
         return assignment.ToDictionary(member => member.Key, member => member.Value.SelectMany(ToPartitions).ToList());
 
-        int CountTasks(List<string> sources) => sources.Select(topic => topics[topic].Partitions).DefaultIfEmpty(0).Max();
+        int CountTasks(List<string> sources) =>
+            sources.Select(topic => topics[topic].Partitions).DefaultIfEmpty(0).Max();
 
         IEnumerable<TopicPartition> ToTasks(IEnumerable<TopicPartition> partitions) => partitions
             .SelectMany(partition => sourceTopics.Where(sources => sources.Value.Contains(partition.Topic))
@@ -70,12 +84,16 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
     }
 
     /// <summary>
-    /// Lets a stateful task move only to an instance that has its state, because it would stall during a restore. Its owner gives up another task
-    /// instead, or keeps it for now.
+    /// Lets a stateful task move only to an instance that has its state, because it would stall during a restore. Its
+    /// owner gives up another task instead, or keeps it for now.
     /// </summary>
-    /// <param name="assignment">The tasks of each member. A task that is to move is in no list, because its owner must revoke it first.</param>
+    /// <param name="assignment">
+    /// The tasks of each member. A task that is to move is in no list, because its owner must revoke it first.
+    /// </param>
     internal static void KeepUntilCopied(
-        Dictionary<string, List<TopicPartition>> assignment, IReadOnlyList<MemberSubscription> members, Func<TopicPartition, bool> hasState)
+        Dictionary<string, List<TopicPartition>> assignment,
+        IReadOnlyList<MemberSubscription> members,
+        Func<TopicPartition, bool> hasState)
     {
         var assigned = assignment.Values.SelectMany(tasks => tasks).ToHashSet();
         var taskCounts = assignment.ToDictionary(member => member.Key, member => member.Value.Count);
@@ -91,9 +109,12 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
             }
 
             var id = member.MemberId;
-            var lessLoaded = states.Where(other => taskCounts[other.Key] < taskCounts[id]).Select(other => other.Value).ToList();
+            var lessLoaded = states.Where(other => taskCounts[other.Key] < taskCounts[id])
+                .Select(other => other.Value)
+                .ToList();
             bool MayMove(TopicPartition task) =>
-                !hasState(task) || lessLoaded.Exists(other => other.Instance == states[id].Instance || other.Ready.Contains(task));
+                !hasState(task)
+                || lessLoaded.Exists(other => other.Instance == states[id].Instance || other.Ready.Contains(task));
 
             // The tasks that the sticky assignor chose come first, then the member's other tasks as substitutes.
             var moving = toRevoke.Concat(member.Owned.Except(toRevoke)).Where(MayMove).Take(toRevoke.Count).ToHashSet();
@@ -101,8 +122,11 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         }
     }
 
-    /// <summary>Gives unowned tasks to members that have a copy of their state. The number of tasks per member does not change.</summary>
-    internal static void PreferCopies(Dictionary<string, List<TopicPartition>> assignment, IReadOnlyList<MemberSubscription> members)
+    /// <summary>
+    /// Gives unowned tasks to members that have a copy of their state. The number of tasks per member does not change.
+    /// </summary>
+    internal static void PreferCopies(
+        Dictionary<string, List<TopicPartition>> assignment, IReadOnlyList<MemberSubscription> members)
     {
         var states = members.ToDictionary(member => member.MemberId, MemberState.FromSubscription);
         if (states.Values.All(state => state.Copies.Count == 0))
@@ -121,7 +145,8 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
 
         // The tasks with the fewest copies choose first, and those without any get what is left.
         int CountCopies(TopicPartition task) => states.Values.Count(state => state.Copies.Contains(task));
-        var scarcestFirst = stickyChoices.OrderBy(choice => CountCopies(choice.Task) == 0).ThenBy(choice => CountCopies(choice.Task));
+        var scarcestFirst = stickyChoices.OrderBy(choice => CountCopies(choice.Task) == 0)
+            .ThenBy(choice => CountCopies(choice.Task));
         foreach (var (task, stickyChoice) in scarcestFirst)
         {
             var best = freeSlots.Keys.Where(member => freeSlots[member] > 0)
@@ -137,7 +162,9 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
 
     private static string GetPseudoTopic(int subtopology) => subtopology.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>A member's <see cref="SubscriptionInfo"/> in this assignor's terms. Empty for a member that sent none.</summary>
+    /// <summary>
+    /// A member's <see cref="SubscriptionInfo"/> in this assignor's terms. Empty for a member that sent none.
+    /// </summary>
     private sealed record MemberState(string? Instance, HashSet<TopicPartition> Copies, HashSet<TopicPartition> Ready)
     {
         public static MemberState FromSubscription(MemberSubscription member)

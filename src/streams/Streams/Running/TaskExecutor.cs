@@ -8,7 +8,12 @@ namespace Milena.Streams;
 /// <remarks>The caller holds the thread's mutex.</remarks>
 /// <param name="changed">Called when a task has been restored and begins to process.</param>
 internal sealed partial class TaskExecutor(
-    ApplicationSetup setup, ThreadClients clients, TaskManager tasks, Throughput processed, Throughput committed, Action changed)
+    ApplicationSetup setup,
+    ThreadClients clients,
+    TaskManager tasks,
+    Throughput processed,
+    Throughput committed,
+    Action changed)
 {
     /// <summary>The most records that one task processes before the other tasks get their turn.</summary>
     private const int MaxRecordsPerTurn = 2000;
@@ -65,7 +70,8 @@ internal sealed partial class TaskExecutor(
 
             if (running.Paused.Count > 0)
             {
-                var drained = running.Paused.Where(partition => running.Task.GetQueue(partition).Count < setup.Options.MaxWaitingRecords);
+                var drained = running.Paused.Where(
+                    partition => running.Task.GetQueue(partition).Count < setup.Options.MaxWaitingRecords);
                 ResumePartitions(running, [.. drained]);
             }
 
@@ -77,7 +83,10 @@ internal sealed partial class TaskExecutor(
         return hasMoreWork;
     }
 
-    /// <summary>Copies the records that still wait, because the next read overwrites their bytes, and pauses partitions where many wait.</summary>
+    /// <summary>
+    /// Copies the records that still wait, because the next read overwrites their bytes, and pauses partitions where
+    /// many wait.
+    /// </summary>
     public void PrepareRead()
     {
         foreach (var running in tasks.All)
@@ -96,11 +105,14 @@ internal sealed partial class TaskExecutor(
 
     public Task CommitIfDueAsync() => _commits.AreDue ? CommitAllTasksAsync() : _commits.ReportAsync(tasks.All);
 
-    /// <summary>If a record has caused the failure, prepares the next attempt as <see cref="Retries"/> describes.</summary>
+    /// <summary>
+    /// If a record has caused the failure, prepares the next attempt as <see cref="Retries"/> describes.
+    /// </summary>
     public async Task HandleFailureAsync(Exception error)
     {
         var mayRecur = ErrorClassifier.IsCausedByRecord(error) || ErrorClassifier.IsMemoryLimit(error);
-        var needsOnlyRestart = error is TasksTakenException or MissedTombstonesException || TransactionalCommits.IsTransient(error);
+        var needsOnlyRestart = error is TasksTakenException or MissedTombstonesException
+            || TransactionalCommits.IsTransient(error);
         if (needsOnlyRestart || !mayRecur)
         {
             return;
@@ -169,7 +181,9 @@ internal sealed partial class TaskExecutor(
         return !running.Task.Context.Watermarks.AwaitLookahead;
     }
 
-    /// <summary>Runs what is due by the clock. A task that may not take records only retries its service calls.</summary>
+    /// <summary>
+    /// Runs what is due by the clock. A task that may not take records only retries its service calls.
+    /// </summary>
     private void RunScheduledActions(RunningTask running)
     {
         if (setup.IsPaused || running.AwaitsCalls)
@@ -218,17 +232,20 @@ internal sealed partial class TaskExecutor(
         return error is ClientException && tasks.All.Any(running => running.Made.Output.MayHaveLostRecords);
     }
 
-    /// <summary>Commits the work before the record that has failed, so that the next attempt does not write its results again.</summary>
+    /// <summary>
+    /// Commits the work before the record that has failed, so that the next attempt does not write its results again.
+    /// </summary>
     /// <remarks>
-    /// If the cluster has rejected a result, the tasks of other topics still commit. Otherwise they would fill their repartition topics again, and
-    /// the aggregates behind those would count each record twice.
+    /// If the cluster has rejected a result, the tasks of other topics still commit. Otherwise they would fill their
+    /// repartition topics again, and the aggregates behind those would count each record twice.
     /// </remarks>
     private async Task CommitAtFailureAsync()
     {
         await clients.Producer.WriteAllAsync(CancellationToken.None);
 
         // The times of a task that holds results may count windows as emitted that were not sent.
-        var intact = tasks.All.Where(running => running.Made.Output is { IsHolding: false, MayHaveLostRecords: false }).ToList();
+        var intact = tasks.All.Where(running => running.Made.Output is { IsHolding: false, MayHaveLostRecords: false })
+            .ToList();
         intact.ForEach(running => running.Task.Undo());
         try
         {
@@ -294,6 +311,8 @@ internal sealed partial class TaskExecutor(
         return result;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The application {Application} could not commit before its failure: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The application {Application} could not commit before its failure: {Reason}")]
     private static partial void NotCommitted(ILogger logger, string application, string reason);
 }

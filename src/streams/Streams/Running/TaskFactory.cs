@@ -18,7 +18,9 @@ internal sealed class TaskFactory(ApplicationSetup setup, IReadOnlyDictionary<st
             CanUndo = setup.Options.CommitsAtFailure,
         };
         var errors = new ErrorHandling(
-            setup.Options.OnUnreadable, setup.Options.OnUnprocessed, failed => DeadLetters.Write(output.Producer, setup, failed));
+            setup.Options.OnUnreadable,
+            setup.Options.OnUnprocessed,
+            failed => DeadLetters.Write(output.Producer, setup, failed));
         var nodes = setup.Subtopologies.First(subtopology => subtopology.Id == id.Subtopology).Nodes;
         return new ThreadTask(new StreamTask(setup.Topology, nodes, context, errors), output);
     }
@@ -30,13 +32,17 @@ internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
     /// <summary>The changelog offset up to which each store is restored. Stores without an entry are empty.</summary>
     public Dictionary<Model.TopicPartition, long> Positions { get; } = [];
 
-    /// <summary>The ids of the changelog topics at restore time, for stores that may be saved on the local disk.</summary>
+    /// <summary>
+    /// The ids of the changelog topics at restore time, for stores that may be saved on the local disk.
+    /// </summary>
     public Dictionary<Model.TopicPartition, Guid> TopicIds { get; } = [];
 
     /// <summary>The task's logged stores, by changelog partition.</summary>
     public Dictionary<Model.TopicPartition, IManagedStore> GetLoggedStores(ApplicationSetup setup) =>
         Task.Stores.Where(store => setup.Topology.Stores[store.Key].IsLogged)
-        .ToDictionary(store => new Model.TopicPartition(setup.Names.GetChangelogTopic(store.Key), Task.Id.Partition), store => store.Value);
+        .ToDictionary(
+            store => new Model.TopicPartition(setup.Names.GetChangelogTopic(store.Key), Task.Id.Partition),
+            store => store.Value);
 }
 
 /// <summary>Gives what a task writes to the thread that runs it.</summary>
@@ -77,7 +83,8 @@ internal sealed class ThreadOutput : IOutput
     {
         while (_heldResults is not null && _heldResults.Written.TryDequeue(out var result))
         {
-            var record = new Record<byte[], byte[]>(Maybe.Of(result.Key!), Maybe.Of(result.Value!), result.TimestampMs, result.Headers);
+            var record = new Record<byte[], byte[]>(
+                Maybe.Of(result.Key!), Maybe.Of(result.Value!), result.TimestampMs, result.Headers);
             Output.Send(result.Topic, result.Partition, record, Serdes.For<byte[]>(), Serdes.For<byte[]>());
         }
 
@@ -86,7 +93,8 @@ internal sealed class ThreadOutput : IOutput
 
     public int PartitionsOf(string topic) => Output.PartitionsOf(topic);
 
-    public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
+    public void Send<TKey, TValue>(
+        string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
         TrackTopic(topic);
         if (IsHolding)

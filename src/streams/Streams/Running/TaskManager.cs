@@ -5,12 +5,19 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Opens and closes the tasks of one run of a thread, as the group assigns and revokes their partitions.</summary>
+/// <summary>
+/// Opens and closes the tasks of one run of a thread, as the group assigns and revokes their partitions.
+/// </summary>
 /// <remarks>The caller holds the thread's mutex.</remarks>
 /// <param name="wake">Called when a task's restore has ended, or a service has responded to a task.</param>
 /// <param name="ending">Cancelled when the run's consumer is closed.</param>
 internal sealed partial class TaskManager(
-    ApplicationSetup setup, ThreadClients clients, TaskFactory factory, StandbyTasks standbys, StateRestorer restorer, Action wake,
+    ApplicationSetup setup,
+    ThreadClients clients,
+    TaskFactory factory,
+    StandbyTasks standbys,
+    StateRestorer restorer,
+    Action wake,
     CancellationToken ending)
 {
     private readonly Dictionary<TaskId, RunningTask> _tasks = [];
@@ -21,7 +28,9 @@ internal sealed partial class TaskManager(
     /// <summary>The current tasks, for readers that do not hold the mutex. Replaced, never changed.</summary>
     public IReadOnlyList<RunningTask> Published { get; private set; } = [];
 
-    /// <summary>The error of committing or closing tasks during a rebalance. Nothing may be processed or committed after it.</summary>
+    /// <summary>
+    /// The error of committing or closing tasks during a rebalance. Nothing may be processed or committed after it.
+    /// </summary>
     public ExceptionDispatchInfo? RevocationFailure { get; private set; }
 
     public RunningTask GetTask(TopicPartition partition) => _tasks[setup.GetTaskId(partition)];
@@ -37,7 +46,8 @@ internal sealed partial class TaskManager(
         {
             if (!_tasks.TryGetValue(taskPartitions.Key, out var running))
             {
-                running = StartTask(promoted.GetValueOrDefault(taskPartitions.Key) ?? factory.Create(taskPartitions.Key));
+                running = StartTask(
+                    promoted.GetValueOrDefault(taskPartitions.Key) ?? factory.Create(taskPartitions.Key));
                 _tasks.Add(taskPartitions.Key, running);
             }
 
@@ -65,14 +75,21 @@ internal sealed partial class TaskManager(
     }
 
     /// <summary>
-    /// Closes the tasks of revoked partitions. A task that loses only some partitions, for example of a deleted topic, continues with the rest.
+    /// Closes the tasks of revoked partitions. A task that loses only some partitions, for example of a deleted topic,
+    /// continues with the rest.
     /// </summary>
-    /// <param name="areLost">Whether other members may already have the partitions, so that nothing may be committed.</param>
+    /// <param name="areLost">
+    /// Whether other members may already have the partitions, so that nothing may be committed.
+    /// </param>
     public async Task RevokeAsync(IReadOnlyCollection<TopicPartition> partitions, bool areLost)
     {
         try
         {
-            var revoked = partitions.Select(setup.GetTaskId).Distinct().Where(_tasks.ContainsKey).Select(id => _tasks[id]).ToList();
+            var revoked = partitions.Select(setup.GetTaskId)
+                .Distinct()
+                .Where(_tasks.ContainsKey)
+                .Select(id => _tasks[id])
+                .ToList();
             Dictionary<TopicPartition, StoreCheckpoint> checkpoints = [];
             if (!areLost && !_hasWorkFailed && RevocationFailure is null)
             {
@@ -93,13 +110,15 @@ internal sealed partial class TaskManager(
     }
 
     /// <summary>Closes all tasks without a commit.</summary>
-    public Task DropAllAsync() => RevokeAsync([.. _tasks.Values.SelectMany(running => running.Task.Partitions)], areLost: true);
+    public Task DropAllAsync() =>
+        RevokeAsync([.. _tasks.Values.SelectMany(running => running.Task.Partitions)], areLost: true);
 
     private RunningTask StartTask(ThreadTask task)
     {
         task.Output.AttachToThread(clients.Output, clients.Producer);
         task.Task.Context.Calls.Ended += wake;
-        return new RunningTask(task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending)
+        return new RunningTask(
+            task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending)
         {
             Tombstones = setup.Options.Tables is null ? null : new MissedTombstones(setup, task.Task),
         };
@@ -116,7 +135,8 @@ internal sealed partial class TaskManager(
             queue.Restore(TaskTimes.Read(position.Metadata, running.Task.Context));
             if (queue.Watermark is not null)
             {
-                // Set the position now: windows may close before the next record arrives, and the new times are committed with this offset.
+                // Set the position now: windows may close before the next record arrives, and the new times are
+                // committed with this offset.
                 queue.BeginAt(position.Offset);
             }
         }
@@ -124,7 +144,8 @@ internal sealed partial class TaskManager(
 
     /// <summary>Starts partitions without a committed offset where their source specifies.</summary>
     /// <remarks>
-    /// A start at the end offset is committed with the next commit, so that records that arrive while no instance runs are not skipped.
+    /// A start at the end offset is committed with the next commit, so that records that arrive while no instance runs
+    /// are not skipped.
     /// </remarks>
     private async Task SeekUncommittedAsync(List<TopicPartition> partitions)
     {
@@ -187,7 +208,9 @@ internal sealed partial class TaskManager(
 
     /// <summary>Takes the partitions from their tasks, and closes the tasks that have none left.</summary>
     private async Task CloseRevokedTasksAsync(
-        List<RunningTask> tasks, IReadOnlyCollection<TopicPartition> partitions, Dictionary<TopicPartition, StoreCheckpoint> checkpoints)
+        List<RunningTask> tasks,
+        IReadOnlyCollection<TopicPartition> partitions,
+        Dictionary<TopicPartition, StoreCheckpoint> checkpoints)
     {
         ExceptionDispatchInfo? firstFailure = null;
         foreach (var running in tasks)

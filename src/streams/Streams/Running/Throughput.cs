@@ -19,7 +19,9 @@ internal sealed class Throughput(TimeProvider time)
 
     public void Add() => Volatile.Write(ref _total, _total + 1);
 
-    /// <summary>Thread-safe. Also advances the window of the rate, which takes a lock, so call it once for a batch.</summary>
+    /// <summary>
+    /// Thread-safe. Also advances the window of the rate, which takes a lock, so call it once for a batch.
+    /// </summary>
     public void AddBatch(long count)
     {
         _ = GetRatePerSecond();

@@ -7,8 +7,9 @@ namespace Milena.Streams;
 internal static class TopicEnds
 {
     /// <param name="isAwaited">
-    /// Whether a watermark waits for a topic's writers. Its end is then the high watermark, because a transaction's markers may arrive after its
-    /// offsets. Other topics end at the last stable offset, so that foreign open transactions hold nothing back.
+    /// Whether a watermark waits for a topic's writers. Its end is then the high watermark, because a transaction's
+    /// markers may arrive after its offsets. Other topics end at the last stable offset, so that foreign open
+    /// transactions hold nothing back.
     /// </param>
     /// <returns>The end offsets of the topics that exist.</returns>
     public static async Task<Dictionary<TopicPartition, long>> FindAsync(
@@ -16,14 +17,17 @@ internal static class TopicEnds
     {
         var admin = setup.Client.Admin;
         var topics = await admin.DescribeTopicsAsync([.. names], cancellation: cancellation);
-        if (topics.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } rejected)
+        if (topics.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition)
+            is { } rejected)
         {
             throw rejected;
         }
 
         var ends = new Dictionary<TopicPartition, long>();
         var partitions =
-            topics.Values.SelectMany(topic => topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
+            topics.Values.SelectMany(
+                topic =>
+                    topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
         var byIsolation = partitions.GroupBy(partition => setup.Reading.ReadCommitted && !isAwaited(partition.Topic));
         foreach (var group in byIsolation)
         {

@@ -3,7 +3,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>What the threads of an application have read from each topic, and written to one. It may outlive the application.</summary>
+/// <summary>
+/// What the threads of an application have read from each topic, and written to one. It may outlive the application.
+/// </summary>
 /// <param name="sink">The topic whose written records are counted.</param>
 internal sealed class TopicTraffic(string sink, TimeProvider time)
 {
@@ -16,10 +18,12 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
     /// <summary>By topic.</summary>
     public IReadOnlyDictionary<string, Input> Inputs => _inputs;
 
-    public Input GetOrAddInput(string topic) => _inputs.GetOrAdd(topic, static (_, time) => new Input(new(time), new(time), new(time)), time);
+    public Input GetOrAddInput(string topic) =>
+        _inputs.GetOrAdd(topic, static (_, time) => new Input(new(time), new(time), new(time)), time);
 
     /// <param name="onRead">As <see cref="StreamsOptions.OnRead"/>.</param>
-    public void CountReadRecords(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records, Action<string, int>? onRead)
+    public void CountReadRecords(
+        IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records, Action<string, int>? onRead)
     {
         // Records of one partition are adjacent.
         var next = 0;

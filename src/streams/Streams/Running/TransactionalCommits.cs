@@ -4,16 +4,20 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// Commits the output, state changes and offsets of all tasks of a thread in one transaction. A failure ends the thread, which restarts from the last
-/// committed offsets and state.
+/// Commits the output, state changes and offsets of all tasks of a thread in one transaction. A failure ends the
+/// thread, which restarts from the last committed offsets and state.
 /// </summary>
 /// <remarks>
-/// The group accepts the offsets, and so the transaction, only from its members. So an instance that has lost its tasks can commit nothing. A
-/// transaction is always open while tasks may write; an empty one costs nothing.
+/// The group accepts the offsets, and so the transaction, only from its members. So an instance that has lost its tasks
+/// can commit nothing. A transaction is always open while tasks may write; an empty one costs nothing.
 /// </remarks>
 internal sealed class TransactionalCommits(
-    ApplicationSetup setup, Consumer<ArraySegment<byte>, ArraySegment<byte>> consumer, Producer producer, ProducerOutput output,
-    ProcessedRecords processed, MembershipCheck membership)
+    ApplicationSetup setup,
+    Consumer<ArraySegment<byte>, ArraySegment<byte>> consumer,
+    Producer producer,
+    ProducerOutput output,
+    ProcessedRecords processed,
+    MembershipCheck membership)
     : Commits(setup, output, processed)
 {
     private readonly ApplicationSetup _setup = setup;
@@ -21,7 +25,10 @@ internal sealed class TransactionalCommits(
     private readonly ProducerOutput _output = output;
     private Transaction? _transaction;
 
-    /// <summary>Whether an error ends only the transaction: it timed out, or the thread's tasks or transactional id have a new owner.</summary>
+    /// <summary>
+    /// Whether an error ends only the transaction: it timed out, or the thread's tasks or transactional id have a new
+    /// owner.
+    /// </summary>
     public static bool IsTransient(Exception error)
     {
         var cause = error;
@@ -50,7 +57,8 @@ internal sealed class TransactionalCommits(
         return clientError.IsRetriable || isTransactionError || isMembershipError;
     }
 
-    public override async Task BeginAsync(CancellationToken cancellation) => _transaction = await producer.BeginTransactionAsync(cancellation);
+    public override async Task BeginAsync(CancellationToken cancellation) =>
+        _transaction = await producer.BeginTransactionAsync(cancellation);
 
     public override async Task DropAsync(CancellationToken cancellation)
     {
@@ -59,10 +67,14 @@ internal sealed class TransactionalCommits(
         await BeginAsync(cancellation);
     }
 
-    /// <remarks>Always commits all tasks, even if only some are ending, because the transaction holds the output of all of them.</remarks>
-    protected override async Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending)
+    /// <remarks>
+    /// Always commits all tasks, even if only some are ending, because the transaction holds the output of all of them.
+    /// </remarks>
+    protected override async Task CommitNowAsync(
+        IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending)
     {
-        // Records after one with a running call are already processed, and committing its offset with their output would process them twice.
+        // Records after one with a running call are already processed, and committing its offset with their output
+        // would process them twice.
         var openTasks = all.Where(running => running.IsAnnounced).ToList();
         if (!await TryFinishCallsAsync(openTasks, _options.Producer.TransactionTimeout))
         {
@@ -71,8 +83,8 @@ internal sealed class TransactionalCommits(
         }
 
         await WriteAsync(openTasks);
-        // Flush before sending the offsets. Once the group has accepted them, another instance may get the tasks, and it restores only
-        // what is written by then.
+        // Flush before sending the offsets. Once the group has accepted them, another instance may get the tasks, and
+        // it restores only what is written by then.
         await producer.FlushAsync(CancellationToken.None);
         var positions = all.SelectMany(running => running.GetUncommittedOffsets()).ToDictionary();
         if (positions.Count == 0 && !_output.HasWritten)

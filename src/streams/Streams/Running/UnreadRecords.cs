@@ -4,7 +4,10 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>Finds out whether records lie between a position and the end of its partition.</summary>
-/// <remarks>Offsets alone do not show that, because the last offsets may be transaction markers, or aborted, compacted or deleted records.</remarks>
+/// <remarks>
+/// Offsets alone do not show that, because the last offsets may be transaction markers, or aborted, compacted or
+/// deleted records.
+/// </remarks>
 /// <param name="consumer">Reads as the tasks do, and is used for nothing else.</param>
 internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
 {
@@ -38,14 +41,21 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
             await ProbePartitionsAsync(toProbe, ranges, cancellation);
         }
 
-        return [.. ranges.Where(range => _knownRanges[range.Key].NoneUntil >= range.Value.End).Select(range => range.Key)];
+        return
+        [
+            .. ranges.Where(range => _knownRanges[range.Key].NoneUntil >= range.Value.End).Select(range => range.Key),
+        ];
     }
 
     private async Task ProbePartitionsAsync(
-        List<TopicPartition> remaining, IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
+        List<TopicPartition> remaining,
+        IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges,
+        CancellationToken cancellation)
     {
         var starts = await consumer.BeginningOffsetsAsync(remaining, cancellation);
-        consumer.Assign(remaining.ToDictionary(partition => partition, partition => Math.Max(starts[partition], _knownRanges[partition].NoneUntil)));
+        consumer.Assign(
+            remaining.ToDictionary(
+                partition => partition, partition => Math.Max(starts[partition], _knownRanges[partition].NoneUntil)));
         for (var polls = 0; remaining.Count > 0 && polls < MaxPolls; polls++)
         {
             var records = await consumer.NextBatchAsync(PollTimeout, cancellation);

@@ -2,18 +2,26 @@ namespace Milena.Streams;
 
 /// <summary>A topic, and the inputs from which applications fill it.</summary>
 /// <param name="Name">Its name in the cluster.</param>
-/// <param name="IsWritten">Whether applications have ever written to it. A partition's highest time then does not bound later ones.</param>
+/// <param name="IsWritten">
+/// Whether applications have ever written to it. A partition's highest time then does not bound later ones.
+/// </param>
 internal sealed record UpstreamTopic(string Name, bool IsWritten, IReadOnlyList<UpstreamInput> Inputs);
 
 /// <summary>A topic as one application reads it.</summary>
 /// <param name="LocalName">The topic's name in the application's topology.</param>
-/// <param name="KeepsTimes">Whether the times that the application gives to these records reach the waiting application unchanged.</param>
+/// <param name="KeepsTimes">
+/// Whether the times that the application gives to these records reach the waiting application unchanged.
+/// </param>
 internal sealed record UpstreamInput(string ApplicationId, string LocalName, bool KeepsTimes, UpstreamTopic Topic);
 
-/// <summary>The topics and applications that records pass before they reach an application, at one moment. No I/O.</summary>
+/// <summary>
+/// The topics and applications that records pass before they reach an application, at one moment. No I/O.
+/// </summary>
 internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
 {
-    /// <summary>Null while a topic's inputs are being found. An input that leads back to it closes a loop, and is left out.</summary>
+    /// <summary>
+    /// Null while a topic's inputs are being found. An input that leads back to it closes a loop, and is left out.
+    /// </summary>
     private readonly Dictionary<(string Topic, bool KeepsTimes), UpstreamTopic?> _topics = [];
 
     /// <summary>All topics that were found, each after its inputs' topics.</summary>
@@ -21,9 +29,11 @@ internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
 
     /// <summary>Adds a topic that the waiting application reads.</summary>
     /// <param name="keepsTimes">Whether the application's times are the timestamps of the records.</param>
-    public UpstreamTopic Add(string topic, bool keepsTimes) => GetOrAddTopic(topic, topic, upstream.WritersOf(topic), keepsTimes)!;
+    public UpstreamTopic Add(string topic, bool keepsTimes) =>
+        GetOrAddTopic(topic, topic, upstream.WritersOf(topic), keepsTimes)!;
 
-    private UpstreamTopic? GetOrAddTopic(string name, string localName, IReadOnlyList<UpstreamWriter>? writers, bool keepsTimes)
+    private UpstreamTopic? GetOrAddTopic(
+        string name, string localName, IReadOnlyList<UpstreamWriter>? writers, bool keepsTimes)
     {
         if (!_topics.TryAdd((name, keepsTimes), null))
         {
@@ -52,7 +62,8 @@ internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
                 }
                 else
                 {
-                    topic = GetOrAddTopic(inputTopic, inputTopic, upstream.WritersOf(inputTopic), keepsTimes && !source.ExtractsTimes);
+                    topic = GetOrAddTopic(
+                        inputTopic, inputTopic, upstream.WritersOf(inputTopic), keepsTimes && !source.ExtractsTimes);
                 }
 
                 if (topic is not null)

@@ -5,10 +5,13 @@ namespace Milena.Streams;
 
 /// <summary>Reports to this instance's watermarks how far the other applications are that write their topics.</summary>
 /// <remarks>
-/// The records have no header, so all is learned from the offsets that these applications commit anyway. As in <see cref="WriterMonitor"/>, offsets
-/// are fetched before end offsets, and no requests are sent while no watermark holds anything back.
+/// The records have no header, so all is learned from the offsets that these applications commit anyway. As in
+/// <see cref="WriterMonitor"/>, offsets are fetched before end offsets, and no requests are sent while no watermark
+/// holds anything back.
 /// </remarks>
-/// <param name="watermarks">The watermarks that the running tasks have for the topics of <see cref="StreamsOptions.Upstream"/>.</param>
+/// <param name="watermarks">
+/// The watermarks that the running tasks have for the topics of <see cref="StreamsOptions.Upstream"/>.
+/// </param>
 internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<Watermark>> watermarks)
 {
     /// <summary>Watches until it is cancelled.</summary>
@@ -34,13 +37,17 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
 
             // Find the time that the writers of each topic have reached.
             var graph = new UpstreamGraph(upstream, setup.ApplicationId);
-            var topics = upstream.Topics.Keys.ToDictionary(topic => topic, topic => graph.Add(topic, !HasTimestampExtractor(topic)));
-            var inputs = graph.Topics.SelectMany(topic => topic.Inputs).ToLookup(input => input.ApplicationId, input => input.Topic.Name);
+            var topics = upstream.Topics.Keys.ToDictionary(
+                topic => topic, topic => graph.Add(topic, !HasTimestampExtractor(topic)));
+            var inputs = graph.Topics.SelectMany(topic => topic.Inputs)
+                .ToLookup(input => input.ApplicationId, input => input.Topic.Name);
             probesByGroup = inputs.Select(group => group.Key).Append(setup.ApplicationId)
-                .ToDictionary(group => group, group => probesByGroup.GetValueOrDefault(group) ?? new UnreadRecords(consumer));
+                .ToDictionary(
+                    group => group, group => probesByGroup.GetValueOrDefault(group) ?? new UnreadRecords(consumer));
             var (positions, ends) = await FetchPositionsAsync(graph, inputs, probesByGroup, stopping);
             var idleMs = stalled.Max(entry => entry.LatestMs);
-            var reachedTimes = times.Advance(graph.Topics, input => positions[(input.ApplicationId, input.Topic.Name)], idleMs);
+            var reachedTimes = times.Advance(
+                graph.Topics, input => positions[(input.ApplicationId, input.Topic.Name)], idleMs);
 
             // Find what this instance's tasks have yet to read.
             var backlogs = stalled
@@ -71,11 +78,15 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
     }
 
     private bool HasTimestampExtractor(string topic) =>
-        setup.Topology.Nodes.OfType<SourceDefinition>().Any(source => source.ExtractsTimes && source.Topics.Contains(topic));
+        setup.Topology.Nodes.OfType<SourceDefinition>()
+            .Any(source => source.ExtractsTimes && source.Topics.Contains(topic));
 
     /// <param name="inputs">The topics that each application reads.</param>
     private async Task<(ILookup<(string ApplicationId, string Topic), UpstreamPosition> Positions, Dictionary<TopicPartition, long> Ends)> FetchPositionsAsync(
-        UpstreamGraph graph, ILookup<string, string> inputs, Dictionary<string, UnreadRecords> probesByGroup, CancellationToken cancellation)
+        UpstreamGraph graph,
+        ILookup<string, string> inputs,
+        Dictionary<string, UnreadRecords> probesByGroup,
+        CancellationToken cancellation)
     {
         var committed = new Dictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>();
         foreach (var group in inputs)
@@ -84,7 +95,8 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
         }
 
         var written = graph.Topics.Where(topic => topic.IsWritten).Select(topic => topic.Name).ToHashSet();
-        var ends = await TopicEnds.FindAsync(setup, graph.Topics.Select(topic => topic.Name).Distinct(), written.Contains, cancellation);
+        var ends = await TopicEnds.FindAsync(
+            setup, graph.Topics.Select(topic => topic.Name).Distinct(), written.Contains, cancellation);
         var positions = new List<(string ApplicationId, UpstreamPosition Position)>();
         foreach (var (group, offsets) in committed)
         {
@@ -99,6 +111,8 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
             }
         }
 
-        return (positions.ToLookup(entry => (entry.ApplicationId, entry.Position.Partition.Topic), entry => entry.Position), ends);
+        return (positions.ToLookup(
+            entry => (entry.ApplicationId, entry.Position.Partition.Topic), entry => entry.Position),
+            ends);
     }
 }

@@ -5,14 +5,16 @@ namespace Milena.Streams;
 /// <summary>How far an application has committed one partition.</summary>
 /// <param name="Offset">The partition's end if no record follows the committed offset.</param>
 /// <param name="Metadata">As <see cref="TaskTimes"/> writes it; empty if nothing is committed.</param>
-internal readonly record struct UpstreamPosition(TopicPartition Partition, long Offset, long EndOffset, string Metadata);
+internal readonly record struct UpstreamPosition(
+    TopicPartition Partition, long Offset, long EndOffset, string Metadata);
 
 /// <summary>Works out a time below which other applications write no more records to a topic. No I/O.</summary>
 /// <remarks>
-/// A watermark propagates along a chain of applications together with end offsets. A topic's time is a lower bound for the
-/// records after its current end offset. Once a reader has committed that offset, the bound applies to its output too.
-/// The chain starts with the waiting application's own time, as for an idle writer. That needs no times from the writers,
-/// but waits for their whole backlog. So the committed time of a partition that only producers write counts too.
+/// A watermark propagates along a chain of applications together with end offsets. A topic's time is a lower bound for
+/// the records after its current end offset. Once a reader has committed that offset, the bound applies to its output
+/// too. The chain starts with the waiting application's own time, as for an idle writer. That needs no times from the
+/// writers, but waits for their whole backlog. So the committed time of a partition that only producers write counts
+/// too.
 /// </remarks>
 internal sealed class UpstreamTimes
 {
@@ -24,7 +26,9 @@ internal sealed class UpstreamTimes
     /// <param name="idleMs">A time that the waiting application had reached before the offsets were fetched.</param>
     /// <returns>The time of each topic, for the records after its end offsets.</returns>
     public Dictionary<UpstreamTopic, long> Advance(
-        IReadOnlyList<UpstreamTopic> topics, Func<UpstreamInput, IEnumerable<UpstreamPosition>> positionsOf, long idleMs)
+        IReadOnlyList<UpstreamTopic> topics,
+        Func<UpstreamInput, IEnumerable<UpstreamPosition>> positionsOf,
+        long idleMs)
     {
         var previousWatermarks = _watermarks;
         _watermarks = [];

@@ -3,10 +3,13 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Reports to this instance's watermarks how far the writers of their topics are, and which writers are idle.</summary>
+/// <summary>
+/// Reports to this instance's watermarks how far the writers of their topics are, and which writers are idle.
+/// </summary>
 /// <remarks>
-/// A task commits an offset, with its times, only after all output of the earlier records is written. So the order matters: fetch the group's offsets
-/// first, and then the end offsets. No requests are sent while no watermark holds anything back.
+/// A task commits an offset, with its times, only after all output of the earlier records is written. So the order
+/// matters: fetch the group's offsets first, and then the end offsets. No requests are sent while no watermark holds
+/// anything back.
 /// </remarks>
 /// <param name="watermarks">The watermarks that the running tasks have for internal topics.</param>
 internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Watermark>> watermarks)
@@ -36,13 +39,15 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
 
             var committed = await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, stopping);
             var ends = await FetchEndOffsetsAsync(stopping);
-            var writerRanges = ends.ToDictionary(end => end.Key, end => (committed.GetValueOrDefault(end.Key).Offset, end.Value));
+            var writerRanges = ends.ToDictionary(
+                end => end.Key, end => (committed.GetValueOrDefault(end.Key).Offset, end.Value));
             var drainedByWriters = await writerProbe.FindDrainedPartitionsAsync(writerRanges, stopping);
             var inputs = new Inputs(setup, committed, ends.Keys, drainedByWriters);
 
             stalled.RemoveAll(entry => !ends.ContainsKey(entry.Watermark.Partition));
             var readerRanges = stalled.DistinctBy(entry => entry.Watermark.Partition)
-                .ToDictionary(entry => entry.Watermark.Partition, entry => (entry.DoneOffset, ends[entry.Watermark.Partition]));
+                .ToDictionary(
+                    entry => entry.Watermark.Partition, entry => (entry.DoneOffset, ends[entry.Watermark.Partition]));
             var drainedByReaders = await readerProbe.FindDrainedPartitionsAsync(readerRanges, stopping);
             foreach (var (watermark, latestMs, _) in stalled)
             {
@@ -64,7 +69,8 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         if (feeds.Exists(source => source.Pattern is not null))
         {
             var allTopics = await admin.ListTopicsAsync(cancellation: cancellation);
-            names = allTopics.Select(topic => topic.Name).Where(name => feeds.Exists(source => source.Reads(name, setup.Names)));
+            names = allTopics.Select(topic => topic.Name)
+                .Where(name => feeds.Exists(source => source.Reads(name, setup.Names)));
         }
         else
         {
@@ -77,17 +83,22 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
     /// <summary>A snapshot of the writers' input partitions.</summary>
     /// <param name="drained">The partitions that have no record at or after the committed offset.</param>
     private sealed class Inputs(
-        ApplicationSetup setup, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed, IEnumerable<TopicPartition> partitions,
+        ApplicationSetup setup,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> committed,
+        IEnumerable<TopicPartition> partitions,
         HashSet<TopicPartition> drained)
     {
         private readonly Dictionary<int, long[]> _timesByTopic = [];
 
-        /// <returns>The time of each writer, indexed by partition number; <see cref="Idle"/> for a writer without pending input.</returns>
+        /// <returns>
+        /// The time of each writer, indexed by partition number; <see cref="Idle"/> for a writer without pending input.
+        /// </returns>
         public long[] GetWriterTimes(TimedTopic topic)
         {
             if (!_timesByTopic.TryGetValue(topic.Number, out var times))
             {
-                var feeds = partitions.Where(partition => topic.Feeds.Any(source => source.Reads(partition.Topic, setup.Names)))
+                var feeds = partitions.Where(
+                    partition => topic.Feeds.Any(source => source.Reads(partition.Topic, setup.Names)))
                     .ToLookup(partition => partition.Partition);
                 times = new long[Math.Max(1, feeds.Count)];
                 for (var writer = 0; writer < times.Length; writer++)
@@ -103,7 +114,8 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
 
         private long GetInputTime(TopicPartition partition)
         {
-            var timedTopic = setup.TimedTopics.FirstOrDefault(topic => setup.Names.ResolveTopic(topic.Name) == partition.Topic);
+            var timedTopic = setup.TimedTopics.FirstOrDefault(
+                topic => setup.Names.ResolveTopic(topic.Name) == partition.Topic);
             var metadata = committed.TryGetValue(partition, out var position) ? position.Metadata : "";
             var (reachedMs, latestMs) = TaskTimes.ReadReachedTimes(metadata, timedTopic?.Name);
             if (!drained.Contains(partition))
@@ -116,7 +128,8 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
                 return Idle;
             }
 
-            // A task in the middle of a chain has reached the time of its own writers, unless it still holds back results.
+            // A task in the middle of a chain has reached the time of its own writers, unless it still holds back
+            // results.
             var upstreamMs = GetWriterTimes(timedTopic).Min();
             var holdsBackResults = reachedMs < latestMs;
             return holdsBackResults ? Math.Min(reachedMs, upstreamMs) : upstreamMs;

@@ -10,7 +10,9 @@ internal abstract class BufferEntries
 
     public abstract byte[]? Get(ReadOnlySpan<byte> key);
 
-    /// <summary>The entry that leaves next: that of the earliest time, and among those the first by the bytes of its key.</summary>
+    /// <summary>
+    /// The entry that leaves next: that of the earliest time, and among those the first by the bytes of its key.
+    /// </summary>
     public abstract (long TimeMs, byte[] Key, byte[] Value)? First { get; }
 
     /// <summary>The time of <see cref="First"/>.</summary>
@@ -141,7 +143,8 @@ internal sealed class MemoryBuffer : BufferEntries
         return left.Key.AsSpan().SequenceCompareTo(right.Key);
     }
 
-    private Entry? FindEntry(ReadOnlySpan<byte> key) => _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var entry) ? entry : null;
+    private Entry? FindEntry(ReadOnlySpan<byte> key) =>
+        _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var entry) ? entry : null;
 
     private sealed class Entry(byte[] key, long timeMs)
     {

@@ -6,7 +6,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// A change of a table that waits in a buffer, with the record that it comes from, in the format that Kafka Streams has for it since 2.4.
+/// A change of a table that waits in a buffer, with the record that it comes from, in the format that Kafka Streams has
+/// for it since 2.4.
 /// </summary>
 /// <remarks>
 /// Numbers are big-endian. A string or byte array is preceded by its length as an int32, -1 for null.
@@ -25,11 +26,16 @@ namespace Milena.Streams;
 /// <param name="Source">Null for what a scheduled action has written.</param>
 /// <param name="Prior">What the table held when the first change came.</param>
 internal sealed record BufferedChange(
-    (TopicPartition Partition, long Offset)? Source, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, byte[]? Prior,
-    byte[]? Old, byte[]? New)
+    (TopicPartition Partition, long Offset)? Source,
+    long TimestampMs,
+    IReadOnlyList<KeyValuePair<string, byte[]?>> Headers,
+    byte[]? Prior,
+    byte[]? Old,
+    byte[]? New)
 {
     /// <summary>The header that names this format in the changelog.</summary>
-    public static IReadOnlyList<KeyValuePair<string, byte[]?>> Version { get; } = [KeyValuePair.Create("v", (byte[]?)[3])];
+    public static IReadOnlyList<KeyValuePair<string, byte[]?>> Version { get; } =
+        [KeyValuePair.Create("v", (byte[]?)[3])];
 
     private const int NullLength = -1;
     private const int SameAsPrior = -2;
@@ -119,15 +125,19 @@ internal sealed record BufferedChange(
         writer.Write(bytes);
     }
 
-    private static long ReadLong(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt64BigEndian(ConsumeBytes(ref bytes, sizeof(long)));
+    private static long ReadLong(ref ReadOnlySpan<byte> bytes) =>
+        BinaryPrimitives.ReadInt64BigEndian(ConsumeBytes(ref bytes, sizeof(long)));
 
-    private static int ReadInt(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(ConsumeBytes(ref bytes, sizeof(int)));
+    private static int ReadInt(ref ReadOnlySpan<byte> bytes) =>
+        BinaryPrimitives.ReadInt32BigEndian(ConsumeBytes(ref bytes, sizeof(int)));
 
-    private static string ReadText(ref ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(ConsumeBytes(ref bytes, ReadInt(ref bytes)));
+    private static string ReadText(ref ReadOnlySpan<byte> bytes) =>
+        Encoding.UTF8.GetString(ConsumeBytes(ref bytes, ReadInt(ref bytes)));
 
     private static byte[]? ReadBytes(ref ReadOnlySpan<byte> bytes) => ReadBytes(ref bytes, ReadInt(ref bytes));
 
-    private static byte[]? ReadBytes(ref ReadOnlySpan<byte> bytes, int length) => length == NullLength ? null : ConsumeBytes(ref bytes, length).ToArray();
+    private static byte[]? ReadBytes(ref ReadOnlySpan<byte> bytes, int length) =>
+        length == NullLength ? null : ConsumeBytes(ref bytes, length).ToArray();
 
     private static ReadOnlySpan<byte> ConsumeBytes(ref ReadOnlySpan<byte> bytes, int length)
     {

@@ -21,13 +21,16 @@ internal abstract class ByteMap
 
     public abstract void Remove(ReadOnlySpan<byte> key);
 
-    /// <summary>The entries between two keys, both included, in the order of their bytes, as they were at the call.</summary>
+    /// <summary>
+    /// The entries between two keys, both included, in the order of their bytes, as they were at the call.
+    /// </summary>
     /// <param name="from">Null for the first.</param>
     /// <param name="to">Null for the last.</param>
     public abstract IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null);
 
     /// <summary>As <see cref="Scan"/>, the last key first.</summary>
-    public virtual IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) => Scan(from, to).Reverse();
+    public virtual IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) =>
+        Scan(from, to).Reverse();
 
     /// <summary>The entries whose keys begin with some bytes, in order.</summary>
     public IEnumerable<KeyValuePair<byte[], byte[]>> ScanPrefix(byte[] prefix)
@@ -144,7 +147,8 @@ internal sealed class MemoryMap : ByteMap
         }
     }
 
-    private long GetStoredSize(ReadOnlySpan<byte> key) => _entries.TryGet(key, out var entry) ? StoreSize.EstimateEntryBytes(key, entry.Value) : 0;
+    private long GetStoredSize(ReadOnlySpan<byte> key) =>
+        _entries.TryGet(key, out var entry) ? StoreSize.EstimateEntryBytes(key, entry.Value) : 0;
 
     private IEnumerable<KeyValuePair<byte[], byte[]>> GetUnsortedRange(byte[]? from, byte[]? to) =>
         _entries.GetUnsortedRange(from, to).Select(entry => KeyValuePair.Create(entry.Key, entry.Value!));

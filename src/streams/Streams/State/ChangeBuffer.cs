@@ -4,10 +4,14 @@ namespace Milena.Streams;
 
 /// <summary>A changelog record without its key.</summary>
 /// <param name="Value">Null for a tombstone.</param>
-internal readonly record struct LoggedChange(ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
+internal readonly record struct LoggedChange(
+    ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
 
 /// <summary>The last change of each key. The bytes that it returns are valid until it changes.</summary>
-/// <remarks>An entry's tag is its key's rank by first change. Its value is the timestamp and the bytes, or missing for an unpacked change.</remarks>
+/// <remarks>
+/// An entry's tag is its key's rank by first change. Its value is the timestamp and the bytes, or missing for an
+/// unpacked change.
+/// </remarks>
 internal sealed class ChangeBuffer
 {
     private const int MaxPackedBytes = 16 << 10;
@@ -44,7 +48,9 @@ internal sealed class ChangeBuffer
         return entry.HasValue ? CopyValue(change) : change;
     }
 
-    /// <param name="isKept">Whether the value's bytes stay unchanged after the call, so that the buffer can share them with the store.</param>
+    /// <param name="isKept">
+    /// Whether the value's bytes stay unchanged after the call, so that the buffer can share them with the store.
+    /// </param>
     public void Put(ReadOnlySpan<byte> key, in LoggedChange change, bool isKept)
     {
         var maxPackedBytes = isKept ? PackedEntries.SmallValueBytes : MaxPackedBytes;
@@ -95,9 +101,12 @@ internal sealed class ChangeBuffer
         _lastRank = 0;
     }
 
-    private static LoggedChange CopyValue(in LoggedChange change) => change.Value is { } value ? change with { Value = value.ToArray() } : change;
+    private static LoggedChange CopyValue(in LoggedChange change) =>
+        change.Value is { } value ? change with { Value = value.ToArray() } : change;
 
-    /// <summary>Entries move only when their size changes, so counts and the records of joins need no sorting.</summary>
+    /// <summary>
+    /// Entries move only when their size changes, so counts and the records of joins need no sorting.
+    /// </summary>
     private bool IsInOrder()
     {
         var expectedRank = 1;

@@ -4,7 +4,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Serializes a table's changes for the repartition topic of a grouped table, in the format of Kafka Streams.</summary>
+/// <summary>
+/// Serializes a table's changes for the repartition topic of a grouped table, in the format of Kafka Streams.
+/// </summary>
 /// <remarks>
 /// <code>
 /// last byte  content before it

@@ -7,14 +7,17 @@ namespace Milena.Streams;
 
 /// <summary>Writes one store's changes to its task's partition of the changelog topic.</summary>
 /// <remarks>
-/// Changes are buffered as far as there is space, and only the last one per key is written. The task writes them between two records,
-/// after their downstream output. If a change were logged first, a crash could lose that output for good, because the restored store
-/// would already contain the change.
+/// Changes are buffered as far as there is space, and only the last one per key is written. The task writes them
+/// between two records, after their downstream output. If a change were logged first, a crash could lose that output
+/// for good, because the restored store would already contain the change.
 /// </remarks>
 /// <param name="maxWaitingBytes">Zero writes each change at once.</param>
-/// <param name="defersAll">Whether changes that would be written at once wait for <see cref="Flush"/> too. All of them are written then.</param>
+/// <param name="defersAll">
+/// Whether changes that would be written at once wait for <see cref="Flush"/> too. All of them are written then.
+/// </param>
 /// <param name="canUndo">Whether <see cref="Undo"/> may be called.</param>
-internal sealed class Changelog(IOutput output, string topic, int partition, long maxWaitingBytes, bool defersAll, bool canUndo)
+internal sealed class Changelog(
+    IOutput output, string topic, int partition, long maxWaitingBytes, bool defersAll, bool canUndo)
 {
     private const string LimitHeader = "milena.limit";
 
@@ -23,7 +26,10 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
 
     private readonly ChangeBuffer _buffer = new();
 
-    /// <summary>What the changes since <see cref="ClearUndoLog"/> have replaced in the buffer. Their keys are in <see cref="_undoKeys"/>.</summary>
+    /// <summary>
+    /// What the changes since <see cref="ClearUndoLog"/> have replaced in the buffer. Their keys are in
+    /// <see cref="_undoKeys"/>.
+    /// </summary>
     private readonly List<(Range Key, LoggedChange? Before)> _undoLog = [];
     private readonly ArrayBufferWriter<byte> _undoKeys = new();
     private readonly List<(byte[] Key, ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)>
@@ -31,11 +37,14 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     private long _deferredBytes;
 
     /// <summary>The cached headers for a limit. They are created again only when the limit changes.</summary>
-    private (long LimitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers) _cachedLimitHeaders = (long.MaxValue, []);
+    private (long LimitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers) _cachedLimitHeaders =
+        (long.MaxValue, []);
 
     public string Topic => topic;
 
-    /// <summary>The value last passed to <see cref="ExpiringStore.SetExpiryLimit"/>. Each written record carries it in a header.</summary>
+    /// <summary>
+    /// The value last passed to <see cref="ExpiringStore.SetExpiryLimit"/>. Each written record carries it in a header.
+    /// </summary>
     public long LimitMs { get; set; } = long.MaxValue;
 
     /// <summary>Whether the buffered changes exceed the limit.</summary>
@@ -120,7 +129,10 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
         _undoKeys.ResetWrittenCount();
     }
 
-    /// <summary>Takes the buffered changes since <see cref="ClearUndoLog"/> back. The store still has them, so it must be discarded.</summary>
+    /// <summary>
+    /// Takes the buffered changes since <see cref="ClearUndoLog"/> back. The store still has them, so it must be
+    /// discarded.
+    /// </summary>
     public void Undo()
     {
         foreach (var (range, before) in Enumerable.Reverse(_undoLog))
@@ -178,7 +190,10 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     }
 
     private void LogOrDefer(
-        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte>? value,
+        long timestampMs,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         if (!defersAll)
         {
@@ -190,14 +205,21 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
         _deferredBytes += StateMemory.EntryBytes + key.Length + (value?.Length ?? 0);
     }
 
-    private void SendRecord(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void SendRecord(
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte>? value,
+        long timestampMs,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         Written++;
         output.Log(topic, partition, key, value, timestampMs, headers);
     }
 
-    /// <param name="headers">Replaced by the limit header if there is a limit. Stores with a limit have no headers of their own.</param>
-    private IReadOnlyList<KeyValuePair<string, byte[]?>> ApplyLimitHeader(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    /// <param name="headers">
+    /// Replaced by the limit header if there is a limit. Stores with a limit have no headers of their own.
+    /// </param>
+    private IReadOnlyList<KeyValuePair<string, byte[]?>> ApplyLimitHeader(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         if (LimitMs == long.MaxValue)
         {

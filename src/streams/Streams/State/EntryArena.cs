@@ -25,7 +25,10 @@ internal sealed class EntryArena
     private int _currentChunk;
     private long _liveBytes;
 
-    /// <summary>Whether a third of some full array is freed entries. Its other entries should be moved before <see cref="ReleaseSparse"/>.</summary>
+    /// <summary>
+    /// Whether a third of some full array is freed entries. Its other entries should be moved before
+    /// <see cref="ReleaseSparse"/>.
+    /// </summary>
     public bool HasSparse => _sparseChunkNumbers.Count > 0;
 
     public PackedEntry this[uint position] =>
@@ -56,11 +59,14 @@ internal sealed class EntryArena
         QueueIfSparse(number);
     }
 
-    /// <summary>The positions of all entries. They are in the order of their allocation unless an array has been released.</summary>
+    /// <summary>
+    /// The positions of all entries. They are in the order of their allocation unless an array has been released.
+    /// </summary>
     public IEnumerable<uint> EnumeratePositions() => EnumeratePositions(1, _chunkCount);
 
     /// <summary>The positions of the entries in the first sparse array.</summary>
-    public IEnumerable<uint> EnumerateSparsePositions() => EnumeratePositions(_sparseChunkNumbers.Peek(), _sparseChunkNumbers.Peek() + 1);
+    public IEnumerable<uint> EnumerateSparsePositions() =>
+        EnumeratePositions(_sparseChunkNumbers.Peek(), _sparseChunkNumbers.Peek() + 1);
 
     public void ReleaseSparse()
     {
@@ -82,7 +88,8 @@ internal sealed class EntryArena
         _liveBytes = 0;
     }
 
-    private static uint EncodePosition(int number, int start) => ((uint)number << StartBits) | ((uint)start / PackedEntry.Alignment);
+    private static uint EncodePosition(int number, int start) =>
+        ((uint)number << StartBits) | ((uint)start / PackedEntry.Alignment);
 
     private IEnumerable<uint> EnumeratePositions(int first, int end)
     {
@@ -107,7 +114,8 @@ internal sealed class EntryArena
         {
             if (_chunkCount == MaxArrays)
             {
-                throw new StreamsException("One partition of a state store cannot keep more than 32 GiB in memory. Use more partitions, or a disk.");
+                throw new StreamsException(
+                    "One partition of a state store cannot keep more than 32 GiB in memory. Use more partitions, or a disk.");
             }
 
             Array.Resize(ref _chunks, 2 * _chunkCount);

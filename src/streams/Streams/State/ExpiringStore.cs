@@ -1,11 +1,13 @@
 namespace Milena.Streams;
 
-/// <summary>A store whose entries expire as stream time advances: windows, sessions, and the records of a join.</summary>
+/// <summary>
+/// A store whose entries expire as stream time advances: windows, sessions, and the records of a join.
+/// </summary>
 internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelog)
 {
     /// <summary>
-    /// Changelog records are kept a day longer than their windows, because earlier versions wrote session records with timestamps
-    /// before the session's end.
+    /// Changelog records are kept a day longer than their windows, because earlier versions wrote session records with
+    /// timestamps before the session's end.
     /// </summary>
     private const long MarginMs = 86_400_000;
 
@@ -18,23 +20,28 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
 
     protected Changelog? Changelog => changelog;
 
-    /// <summary>The time before which a restored store has expired entries that records after the last commit may still belong to.</summary>
+    /// <summary>
+    /// The time before which a restored store has expired entries that records after the last commit may still belong
+    /// to.
+    /// </summary>
     /// <remarks>
-    /// Changes are written before the commit, and a crash may happen in between. Such an expired entry was complete, and must not be
-    /// started again from zero.
+    /// Changes are written before the commit, and a crash may happen in between. Such an expired entry was complete,
+    /// and must not be started again from zero.
     /// </remarks>
     /// <param name="committedMs">The time of the task at that commit.</param>
-    public long GetExpiredBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
+    public long GetExpiredBeforeMs(long committedMs) =>
+        entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
 
     /// <summary>The time of the earliest entries that the current record may see.</summary>
     /// <remarks>
-    /// Earlier entries are kept only for slower writers. In live processing they would have expired, so a late record must not find
-    /// them in a replay either.
+    /// Earlier entries are kept only for slower writers. In live processing they would have expired, so a late record
+    /// must not find them in a replay either.
     /// </remarks>
     public long GetFirstVisibleMs(Watermarks watermarks) => entries.GetFirstMsAt(watermarks.LateLimitMs);
 
     /// <summary>
-    /// Keeps entries from expiring by a time later than this. The limit is written to the changelog, so that a restored store keeps the same entries.
+    /// Keeps entries from expiring by a time later than this. The limit is written to the changelog, so that a restored
+    /// store keeps the same entries.
     /// </summary>
     /// <param name="timeMs"><see cref="long.MaxValue"/> for no limit.</param>
     public void SetExpiryLimit(long timeMs)

@@ -7,7 +7,9 @@ namespace Milena.Streams;
 internal readonly record struct CachedValue<T>(T? Value, bool IsWritten)
     where T : class;
 
-/// <summary>Entries in memory. Small values are packed in their disk format, and the others stay objects. Not thread-safe.</summary>
+/// <summary>
+/// Entries in memory. Small values are packed in their disk format, and the others stay objects. Not thread-safe.
+/// </summary>
 internal sealed class Generation<T, TFormat>
     where T : class
     where TFormat : IDiskFormat<T>
@@ -16,7 +18,8 @@ internal sealed class Generation<T, TFormat>
 
     private readonly PackedEntries _small = new();
     private readonly Dictionary<byte[], (CachedValue<T> Cached, long Bytes)>.AlternateLookup<ReadOnlySpan<byte>> _large =
-        new Dictionary<byte[], (CachedValue<T> Cached, long Bytes)>(ByteKeys.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
+        new Dictionary<byte[], (CachedValue<T> Cached, long Bytes)>(ByteKeys.Instance)
+            .GetAlternateLookup<ReadOnlySpan<byte>>();
     private long _largeBytes;
 
     /// <summary>Includes the entries without a value.</summary>
@@ -95,8 +98,11 @@ internal sealed class Generation<T, TFormat>
         return smallCount + largeCount;
     }
 
-    /// <summary>The changes that the disk lacks and that a newer generation does not replace, as sorted runs with distinct keys.</summary>
-    public IEnumerable<IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>> GetUnwrittenChanges(Generation<T, TFormat>? newer, bool withRemovals)
+    /// <summary>
+    /// The changes that the disk lacks and that a newer generation does not replace, as sorted runs with distinct keys.
+    /// </summary>
+    public IEnumerable<IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>> GetUnwrittenChanges(
+        Generation<T, TFormat>? newer, bool withRemovals)
     {
         bool NeedsWrite(PackedEntry entry)
         {
@@ -141,12 +147,14 @@ internal sealed class Generation<T, TFormat>
     }
 
     /// <summary>Serializes one value at a time, because memory is full when a generation is written.</summary>
-    private sealed class Serialized(List<KeyValuePair<byte[], T>> entries) : IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>
+    private sealed class Serialized(List<KeyValuePair<byte[], T>> entries)
+        : IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>
     {
         public int Count => entries.Count;
 
         public IEnumerator<KeyValuePair<byte[], byte[]?>> GetEnumerator() =>
-            entries.Select(entry => new KeyValuePair<byte[], byte[]?>(entry.Key, TFormat.Write(entry.Value))).GetEnumerator();
+            entries.Select(entry => new KeyValuePair<byte[], byte[]?>(entry.Key, TFormat.Write(entry.Value)))
+                .GetEnumerator();
 
         System.Collections.IEnumerator System.Collections.IEnumerable.GetEnumerator() => GetEnumerator();
     }

@@ -22,8 +22,9 @@ internal readonly struct RawFormat : IDiskFormat<byte[]>
 
 /// <summary>A map in memory that moves its least recently used entries to disk when memory is full.</summary>
 /// <remarks>
-/// Entries are in two generations. When memory is full, the older generation is written to disk in one batch, and the younger one takes its place. An
-/// entry that is read moves into the younger generation. The disk is not used until memory is full, and is never written for a single entry.
+/// Entries are in two generations. When memory is full, the older generation is written to disk in one batch, and the
+/// younger one takes its place. An entry that is read moves into the younger generation. The disk is not used until
+/// memory is full, and is never written for a single entry.
 /// </remarks>
 internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     where T : class
@@ -126,7 +127,9 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    /// <summary>The entries between two keys, both included, in the order of their bytes, as they were at the call.</summary>
+    /// <summary>
+    /// The entries between two keys, both included, in the order of their bytes, as they were at the call.
+    /// </summary>
     /// <param name="isBack">Whether the last key comes first.</param>
     public IEnumerable<KeyValuePair<byte[], T>> Scan(byte[]? from, byte[]? to, bool isBack = false)
     {
@@ -172,7 +175,9 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    /// <summary>Takes over the last changes of a restore. The caller must neither use them nor count their memory any more.</summary>
+    /// <summary>
+    /// Takes over the last changes of a restore. The caller must neither use them nor count their memory any more.
+    /// </summary>
     public void TakeRestored(Generation<T, TFormat> changes)
     {
         lock (_lock)
@@ -249,7 +254,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    private static IEnumerable<KeyValuePair<byte[], byte[]>> StartEagerly(IEnumerator<KeyValuePair<byte[], byte[]>> entries)
+    private static IEnumerable<KeyValuePair<byte[], byte[]>> StartEagerly(
+        IEnumerator<KeyValuePair<byte[], byte[]>> entries)
     {
         var hasNext = entries.MoveNext();
         return EnumerateRemaining();
@@ -267,7 +273,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     }
 
     /// <summary>Merges both in key order. If both have a key, the entry in memory wins.</summary>
-    private static IEnumerable<KeyValuePair<byte[], T>> MergeSorted(SortedDictionary<byte[], T?> inMemory, IEnumerable<KeyValuePair<byte[], byte[]>> onDisk)
+    private static IEnumerable<KeyValuePair<byte[], T>> MergeSorted(
+        SortedDictionary<byte[], T?> inMemory, IEnumerable<KeyValuePair<byte[], byte[]>> onDisk)
     {
         using var memoryEntries = inMemory.GetEnumerator();
         var hasMemoryEntry = memoryEntries.MoveNext();
@@ -322,10 +329,12 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    private void WriteToDisk(Generation<T, TFormat> generation, Generation<T, TFormat>? newer, int minBulkChanges = MinBulkChanges)
+    private void WriteToDisk(
+        Generation<T, TFormat> generation, Generation<T, TFormat>? newer, int minBulkChanges = MinBulkChanges)
     {
         // Removals need not be written while nothing is on disk.
-        foreach (var changes in generation.GetUnwrittenChanges(newer, withRemovals: _disk is not null).Where(changes => changes.Count > 0))
+        foreach (var changes in generation.GetUnwrittenChanges(newer, withRemovals: _disk is not null)
+            .Where(changes => changes.Count > 0))
         {
             _disk ??= memory.OpenDisk(name);
             if (changes.Count >= minBulkChanges)
@@ -352,7 +361,8 @@ internal sealed class ByteOrder : IComparer<byte[]>
 {
     public static ByteOrder Instance { get; } = new();
 
-    public static IComparer<byte[]> Back { get; } = Comparer<byte[]>.Create(static (left, right) => Instance.Compare(right, left));
+    public static IComparer<byte[]> Back { get; } = Comparer<byte[]>.Create(
+        static (left, right) => Instance.Compare(right, left));
 
     public static bool IsWithin(ReadOnlySpan<byte> key, byte[]? from, byte[]? to)
     {

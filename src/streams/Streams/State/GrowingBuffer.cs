@@ -27,7 +27,9 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
     /// <summary>A cache of the first index keys on the disk.</summary>
     private readonly SortedSet<byte[]> _lowestIndexKeys = new(ByteOrder.Instance);
 
-    /// <summary>The disk has no lower index key. Scans begin here, to skip the tombstones of all earlier entries.</summary>
+    /// <summary>
+    /// The disk has no lower index key. Scans begin here, to skip the tombstones of all earlier entries.
+    /// </summary>
     private byte[] _indexScanStart = [IndexPrefix];
     private IDiskMap? _disk;
     private long _diskCount;
@@ -63,7 +65,8 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
                 return firstInMemory;
             }
 
-            if (firstInMemory is { } entry && ByteOrder.Instance.Compare(CreateIndexKey(entry.TimeMs, entry.Key), indexKey) < 0)
+            if (firstInMemory is { } entry
+                && ByteOrder.Instance.Compare(CreateIndexKey(entry.TimeMs, entry.Key), indexKey) < 0)
             {
                 return firstInMemory;
             }
@@ -137,9 +140,11 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
         return bytes;
     }
 
-    private static long ReadIndexTime(byte[] indexKey) => BinaryPrimitives.ReadInt64BigEndian(indexKey.AsSpan(1)) ^ long.MinValue;
+    private static long ReadIndexTime(byte[] indexKey) =>
+        BinaryPrimitives.ReadInt64BigEndian(indexKey.AsSpan(1)) ^ long.MinValue;
 
-    private static KeyValuePair<byte[], byte[]?>[] CreateDiskRows((byte[] Key, long TimeMs, byte[] Value, int SizeBytes) entry)
+    private static KeyValuePair<byte[], byte[]?>[] CreateDiskRows(
+        (byte[] Key, long TimeMs, byte[] Value, int SizeBytes) entry)
     {
         var stored = new byte[ValuePosition + entry.Value.Length];
         BinaryPrimitives.WriteInt64BigEndian(stored, entry.TimeMs);
@@ -155,7 +160,9 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
         if (_diskCount > 0 && _lowestIndexKeys.Count == 0)
         {
             _lowestIndexKeys.UnionWith(_disk!.Scan(_indexScanStart, null).Take(ReadAhead).Select(entry => entry.Key));
-            _indexScanStart = _lowestIndexKeys.Min ?? throw new StreamsException($"The disk that keeps the state store {name} has lost {_diskCount} entries.");
+            _indexScanStart = _lowestIndexKeys.Min
+                ?? throw new StreamsException(
+                    $"The disk that keeps the state store {name} has lost {_diskCount} entries.");
         }
 
         return _lowestIndexKeys.Min;

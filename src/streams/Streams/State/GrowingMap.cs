@@ -7,7 +7,9 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
 
     private readonly Generations<byte[], RawFormat> _entries = new(name, memory);
 
-    /// <summary>The changes that a restore has brought since it last wrote to the disk; null outside of a restore.</summary>
+    /// <summary>
+    /// The changes that a restore has brought since it last wrote to the disk; null outside of a restore.
+    /// </summary>
     private Generation<byte[], RawFormat>? _restored;
 
     /// <summary>How many of their bytes count as used memory.</summary>
@@ -34,7 +36,8 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
 
     public override void Remove(ReadOnlySpan<byte> key) => PutOrRemove(key, null);
 
-    public override IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null) => _entries.Scan(from, to);
+    public override IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null) =>
+        _entries.Scan(from, to);
 
     public override IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) =>
         _entries.Scan(from, to, isBack: true);

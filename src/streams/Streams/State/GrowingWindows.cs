@@ -2,11 +2,13 @@ namespace Milena.Streams;
 
 /// <summary>Windows in memory that spill to the disk when the memory is full.</summary>
 /// <remarks>
-/// Time is divided into segments, each with its own entries and files. Expired windows are dropped with their segment, without a search. An entry
-/// holds one key's windows within a segment. The time index stays in memory. The records of a join pass through a <see cref="JoinSlice"/> first.
+/// Time is divided into segments, each with its own entries and files. Expired windows are dropped with their segment,
+/// without a search. An entry holds one key's windows within a segment. The time index stays in memory. The records of
+/// a join pass through a <see cref="JoinSlice"/> first.
 /// </remarks>
 /// <param name="isOrderedByTime">As for <see cref="MemoryWindows"/>.</param>
-internal sealed class GrowingWindows(string name, StateMemory memory, long retentionMs, bool isOrderedByTime = false) : WindowEntries(retentionMs)
+internal sealed class GrowingWindows(string name, StateMemory memory, long retentionMs, bool isOrderedByTime = false)
+    : WindowEntries(retentionMs)
 {
     /// <summary>The approximate memory of an index entry, without its key.</summary>
     private const int IndexOverhead = 100;
@@ -19,9 +21,13 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     private readonly long _sliceMs = Math.Max(MinSliceMs, retentionMs / 4);
     private readonly long _segmentMs = Math.Max(MinSegmentMs, retentionMs / 4);
     private readonly SortedList<long, Generations<WindowPage, WindowPage>> _segments = [];
-    private readonly SortedSet<(long StartMs, byte[]? Key)>? _timeIndex = isOrderedByTime ? new(WindowOrder.Instance) : null;
+    private readonly SortedSet<(long StartMs, byte[]? Key)>? _timeIndex = isOrderedByTime
+        ? new(WindowOrder.Instance)
+        : null;
 
-    /// <summary>The earliest first. Of a key's records with equal time, those in a slice have arrived after those in a segment.</summary>
+    /// <summary>
+    /// The earliest first. Of a key's records with equal time, those in a slice have arrived after those in a segment.
+    /// </summary>
     private readonly List<JoinSlice> _slices = [];
 
     /// <summary>No window in the segments begins later.</summary>
@@ -114,7 +120,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             var mayBeInSegments = firstMs <= Math.Min(toMs, _lastInSegmentsMs);
             for (var i = 0; mayBeInSegments && i < _segments.Count; i++)
             {
-                if (IsSegmentInRange(_segments.GetKeyAtIndex(i), firstMs, toMs) && _segments.GetValueAtIndex(i).Get(key) is { } page)
+                if (IsSegmentInRange(_segments.GetKeyAtIndex(i), firstMs, toMs)
+                    && _segments.GetValueAtIndex(i).Get(key) is { } page)
                 {
                     found.AddRange(page.Windows.Between(firstMs, toMs));
                 }
@@ -161,7 +168,9 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
                 }
             }
 
-            found.Sort(static (left, right) => WindowOrder.Instance.Compare((left.StartMs, left.Key), (right.StartMs, right.Key)));
+            found.Sort(
+                static (left, right) =>
+                    WindowOrder.Instance.Compare((left.StartMs, left.Key), (right.StartMs, right.Key)));
             return found;
         }
     }
@@ -267,7 +276,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         while (memory.IsFull && _slices.Sum(slice => slice.Bytes) > memory.MinSpillBytes)
         {
-            GetOrCreateSegment(_slices[0].LastMs).Update(_slices[0].GetSortedEntries(), (page, records) => AppendToPage(page, records));
+            GetOrCreateSegment(_slices[0].LastMs)
+                .Update(_slices[0].GetSortedEntries(), (page, records) => AppendToPage(page, records));
             DropOldestSlice();
         }
     }
@@ -316,7 +326,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         return segment;
     }
 
-    private bool IsSegmentInRange(long segment, long fromMs, long toMs) => segment >= fromMs / _segmentMs && segment <= toMs / _segmentMs;
+    private bool IsSegmentInRange(long segment, long fromMs, long toMs) =>
+        segment >= fromMs / _segmentMs && segment <= toMs / _segmentMs;
 
     /// <summary>Moves other segments to disk first, because most records belong to the newest segment.</summary>
     private void SpillIdleSegments(Generations<WindowPage, WindowPage>? inUse)

@@ -1,6 +1,9 @@
 namespace Milena.Streams;
 
-/// <summary>Wraps disk errors in an exception that names the store. No record causes such an error, so no record may be skipped for it.</summary>
+/// <summary>
+/// Wraps disk errors in an exception that names the store. No record causes such an error, so no record may be skipped
+/// for it.
+/// </summary>
 /// <param name="name">The store and its task.</param>
 internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 {
@@ -33,11 +36,14 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 
     public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes) => RunGuarded(() => disk.Write(changes));
 
-    public void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes) => RunGuarded(() => disk.WriteSorted(changes));
+    public void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes) =>
+        RunGuarded(() => disk.WriteSorted(changes));
 
-    public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => ScanGuarded(() => disk.Scan(from, to));
+    public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) =>
+        ScanGuarded(() => disk.Scan(from, to));
 
-    public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => ScanGuarded(() => disk.ScanBack(from, to));
+    public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) =>
+        ScanGuarded(() => disk.ScanBack(from, to));
 
     public void Keep(string path) => disk.Keep(path);
 

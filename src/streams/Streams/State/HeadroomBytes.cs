@@ -3,7 +3,10 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Reads changelog values with free bytes in front, so that a store can add the entry's timestamp without copying the value again.</summary>
+/// <summary>
+/// Reads changelog values with free bytes in front, so that a store can add the entry's timestamp without copying the
+/// value again.
+/// </summary>
 internal sealed class HeadroomBytes : ISerde<byte[]>
 {
     public const int Headroom = sizeof(long);

@@ -8,13 +8,17 @@ public interface IStateDisk
     IDiskMap Open(string name);
 
     /// <summary>
-    /// Where state is saved across restarts, unless <see cref="StreamsOptions.StateDirectory"/> is set; null for a disk that saves nothing.
+    /// Where state is saved across restarts, unless <see cref="StreamsOptions.StateDirectory"/> is set; null for a disk
+    /// that saves nothing.
     /// </summary>
     string? Folder => null;
 
-    /// <summary>Opens a map with the files that <see cref="IDiskMap.Keep"/> has left, and takes them away from there.</summary>
+    /// <summary>
+    /// Opens a map with the files that <see cref="IDiskMap.Keep"/> has left, and takes them away from there.
+    /// </summary>
     /// <exception cref="NotSupportedException">This disk keeps nothing.</exception>
-    IDiskMap Reopen(string name, string path) => throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
+    IDiskMap Reopen(string name, string path) =>
+        throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
 }
 
 /// <summary>A map from byte keys to byte values on disk, for one writer and any number of readers.</summary>
@@ -30,18 +34,28 @@ public interface IDiskMap : IDisposable
     /// <param name="changes">A key without a value is removed.</param>
     void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes);
 
-    /// <summary>As <see cref="Write"/>, for distinct keys in the order of their bytes. Restoring a store writes its entries in this way.</summary>
+    /// <summary>
+    /// As <see cref="Write"/>, for distinct keys in the order of their bytes. Restoring a store writes its entries in
+    /// this way.
+    /// </summary>
     void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes) => Write(changes);
 
-    /// <summary>The entries between two keys, both included, in the order of their bytes, as they were when the enumeration began.</summary>
+    /// <summary>
+    /// The entries between two keys, both included, in the order of their bytes, as they were when the enumeration
+    /// began.
+    /// </summary>
     /// <param name="from">Null for the first.</param>
     /// <param name="to">Null for the last.</param>
     IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to);
 
-    /// <summary>As <see cref="Scan"/>, the last key first. By default it reads the whole range into the memory.</summary>
+    /// <summary>
+    /// As <see cref="Scan"/>, the last key first. By default it reads the whole range into the memory.
+    /// </summary>
     IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => Scan(from, to).Reverse();
 
-    /// <summary>Closes the map, and leaves its files, with all that was written, in a new folder. It is disposed afterwards.</summary>
+    /// <summary>
+    /// Closes the map, and leaves its files, with all that was written, in a new folder. It is disposed afterwards.
+    /// </summary>
     /// <exception cref="NotSupportedException">This disk keeps nothing.</exception>
     void Keep(string path) => throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
 }

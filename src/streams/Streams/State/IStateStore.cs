@@ -22,18 +22,27 @@ public interface IReadOnlyKeyValueStore<TKey, TValue> : IStateStore
     /// <summary>All entries, in the order of their keys' bytes.</summary>
     IEnumerable<KeyValuePair<TKey, TValue>> All();
 
-    /// <summary>The entries from one key to another, both included, in the order of their bytes: negative numbers sort after the others.</summary>
+    /// <summary>
+    /// The entries from one key to another, both included, in the order of their bytes: negative numbers sort after the
+    /// others.
+    /// </summary>
     IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey from, TKey to);
 
     /// <summary>As <see cref="All"/>, the last key first.</summary>
     IEnumerable<KeyValuePair<TKey, TValue>> ReverseAll() => All().Reverse();
 
-    /// <summary>As <see cref="Range"/>, the last key first. <paramref name="from"/> is the lower key here too.</summary>
+    /// <summary>
+    /// As <see cref="Range"/>, the last key first. <paramref name="from"/> is the lower key here too.
+    /// </summary>
     IEnumerable<KeyValuePair<TKey, TValue>> ReverseRange(TKey from, TKey to) => Range(from, to).Reverse();
 
     /// <summary>The entries whose keys' bytes begin with those of a prefix, in the order of these bytes.</summary>
-    /// <param name="format">Writes the prefix; null for the default format of its type, which is UTF-8 for a string.</param>
-    /// <exception cref="NotSupportedException">The store is not one of this library's, and does not know the bytes of its keys.</exception>
+    /// <param name="format">
+    /// Writes the prefix; null for the default format of its type, which is UTF-8 for a string.
+    /// </param>
+    /// <exception cref="NotSupportedException">
+    /// The store is not one of this library's, and does not know the bytes of its keys.
+    /// </exception>
     IEnumerable<KeyValuePair<TKey, TValue>> WithPrefix<TPrefix>(TPrefix prefix, ISerde<TPrefix>? format = null) =>
         throw new NotSupportedException($"{GetType().Name} does not know the bytes of its keys.");
 }
@@ -48,13 +57,20 @@ public interface IKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<TKey, TVa
     void Delete(TKey key);
 }
 
-/// <summary>The values of each key over time, for processors. What is read and written without a time is the latest.</summary>
+/// <summary>
+/// The values of each key over time, for processors. What is read and written without a time is the latest.
+/// </summary>
 public interface IVersionedKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<TKey, TValue>
 {
-    /// <summary>The value that was valid at a time. For a time before the store's history, only the key's latest value can be found.</summary>
+    /// <summary>
+    /// The value that was valid at a time. For a time before the store's history, only the key's latest value can be
+    /// found.
+    /// </summary>
     bool TryGet(TKey key, DateTimeOffset asOf, [MaybeNullWhen(false)] out TValue value);
 
-    /// <summary>Sets the value from a time on, until the next one. A time before the store's history changes nothing.</summary>
+    /// <summary>
+    /// Sets the value from a time on, until the next one. A time before the store's history changes nothing.
+    /// </summary>
     void Put(TKey key, TValue value, DateTimeOffset timestamp);
 
     /// <summary>Says that the key has no value from a time on, until the next one.</summary>
@@ -66,11 +82,18 @@ public interface IVersionedKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<
 /// <param name="Until">When it was replaced or deleted; null for the latest value.</param>
 public sealed record Versioned<TValue>(TValue Value, DateTimeOffset From, DateTimeOffset? Until);
 
-/// <summary>The values of a table with their times. A table without a history knows only the latest. Safe to read while the task writes.</summary>
+/// <summary>
+/// The values of a table with their times. A table without a history knows only the latest. Safe to read while the task
+/// writes.
+/// </summary>
 public interface IReadOnlyVersions<TKey, TValue> : IStateStore
 {
-    /// <summary>The values of a key that held at some moment between two times, both included, the earliest first.</summary>
-    /// <param name="from">Null for the beginning of the history. Values that ended before the history are not returned.</param>
+    /// <summary>
+    /// The values of a key that held at some moment between two times, both included, the earliest first.
+    /// </summary>
+    /// <param name="from">
+    /// Null for the beginning of the history. Values that ended before the history are not returned.
+    /// </param>
     /// <param name="to">Null for no limit.</param>
     IReadOnlyList<Versioned<TValue>> VersionsOf(TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null);
 }
@@ -102,13 +125,20 @@ internal interface IManagedStore : IStateStore
     /// <param name="value">Null if the entry is gone.</param>
     void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs);
 
-    /// <summary>Applies a changelog record whose value <see cref="HeadroomBytes"/> has read. The store may keep the array.</summary>
-    void RestoreWithHeadroom(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) => Restore(key, value?[HeadroomBytes.Headroom..], timestampMs);
+    /// <summary>
+    /// Applies a changelog record whose value <see cref="HeadroomBytes"/> has read. The store may keep the array.
+    /// </summary>
+    void RestoreWithHeadroom(ReadOnlySpan<byte> key, byte[]? value, long timestampMs) =>
+        Restore(key, value?[HeadroomBytes.Headroom..], timestampMs);
 
     /// <summary>Applies a changelog record with a value whose bytes are valid only during the call.</summary>
-    void RestoreBorrowed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timestampMs) => Restore(key, value.ToArray(), timestampMs);
+    void RestoreBorrowed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timestampMs) =>
+        Restore(key, value.ToArray(), timestampMs);
 
-    /// <summary>Announces many changelog records. The store is not read or saved until <see cref="EndRestore"/>, but it may be closed.</summary>
+    /// <summary>
+    /// Announces many changelog records. The store is not read or saved until <see cref="EndRestore"/>, but it may be
+    /// closed.
+    /// </summary>
     void BeginRestore()
     {
     }

@@ -2,12 +2,21 @@ using System.Buffers;
 
 namespace Milena.Streams;
 
-/// <summary>The newest records of a join within a span of time, packed by key. Most expire with their slice, and never reach a disk.</summary>
-/// <remarks>A value has a key's records in the format of <see cref="WindowPage"/>, in the order of their arrival. Its tag counts them.</remarks>
+/// <summary>
+/// The newest records of a join within a span of time, packed by key. Most expire with their slice, and never reach a
+/// disk.
+/// </summary>
+/// <remarks>
+/// A value has a key's records in the format of <see cref="WindowPage"/>, in the order of their arrival. Its tag counts
+/// them.
+/// </remarks>
 /// <param name="lastMs">Included.</param>
 internal sealed class JoinSlice(long firstMs, long lastMs)
 {
-    /// <summary>Adding a record copies the key's others, and a lookup reads them all. So frequent keys are better off in a sorted page.</summary>
+    /// <summary>
+    /// Adding a record copies the key's others, and a lookup reads them all. So frequent keys are better off in a
+    /// sorted page.
+    /// </summary>
     private const int MaxRecordsPerKey = 4;
     private const int MaxBytesPerKey = 16 << 10;
 
@@ -22,7 +31,8 @@ internal sealed class JoinSlice(long firstMs, long lastMs)
     /// <summary>The keys with their records, in the order of the keys' bytes.</summary>
     public IEnumerable<KeyValuePair<byte[], byte[]?>> GetSortedEntries() => _entries.Sort(entry => entry.HasValue);
 
-    public ReadOnlySpan<byte> GetRecords(ReadOnlySpan<byte> key) => _entries.TryGet(key, out var entry) ? entry.Value : default;
+    public ReadOnlySpan<byte> GetRecords(ReadOnlySpan<byte> key) =>
+        _entries.TryGet(key, out var entry) ? entry.Value : default;
 
     /// <returns>False if the key has too much here, or is excluded.</returns>
     public bool TryAdd(ReadOnlySpan<byte> key, long timestampMs, ReadOnlySpan<byte> value)

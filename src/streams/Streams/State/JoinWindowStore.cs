@@ -8,7 +8,9 @@ internal sealed class JoinWindowStore<TKey, TValue>(
     string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IPersistentStore
 {
-    /// <summary>The suffix of a changelog key: the timestamp, and a sequence number that makes the key unique.</summary>
+    /// <summary>
+    /// The suffix of a changelog key: the timestamp, and a sequence number that makes the key unique.
+    /// </summary>
     private const int KeySuffixBytes = sizeof(long) + sizeof(int);
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
@@ -17,7 +19,9 @@ internal sealed class JoinWindowStore<TKey, TValue>(
 
     public string Name => name;
 
-    /// <param name="value">A missing value is written only to the changelog, as in Kafka Streams, because it never joins.</param>
+    /// <param name="value">
+    /// A missing value is written only to the changelog, as in Kafka Streams, because it never joins.
+    /// </param>
     public void Add(TKey key, in Maybe<TValue> value, long timestampMs)
     {
         using var keyBytes = _keys.Write(key);
@@ -63,7 +67,8 @@ internal sealed class JoinWindowStore<TKey, TValue>(
 
     private void WriteToChangelog(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
     {
-        // Do not log expired records: a changelog is purged from its start, so they would stay forever after a record with a far-future timestamp.
+        // Do not log expired records: a changelog is purged from its start, so they would stay forever after a record
+        // with a far-future timestamp.
         if (Changelog is not null && timestampMs >= FirstLoggedMs)
         {
             _sequence = (_sequence + 1) & int.MaxValue;

@@ -6,7 +6,8 @@ namespace Milena.Streams;
 internal interface IPersistentStore : IManagedStore
 {
     /// <summary>
-    /// Identifies the store's saved format. A store loads only what a store with the same string has saved. Null if it cannot be saved.
+    /// Identifies the store's saved format. A store loads only what a store with the same string has saved. Null if it
+    /// cannot be saved.
     /// </summary>
     string? Shape { get; }
 

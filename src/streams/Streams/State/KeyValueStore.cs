@@ -31,7 +31,8 @@ internal class KeyValueStore<TKey, TValue>(
     /// <summary>The value that held at a time; the latest one where the store keeps no history.</summary>
     public virtual Stamped<TValue> GetAsOf(TKey key, long timestampMs) => Get(key);
 
-    public virtual IReadOnlyList<Versioned<TValue>> VersionsOf(TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null)
+    public virtual IReadOnlyList<Versioned<TValue>> VersionsOf(
+        TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null)
     {
         var latest = Get(key);
         if (!latest.Has)
@@ -110,7 +111,8 @@ internal class KeyValueStore<TKey, TValue>(
 
     public virtual void Close() => entries.Close();
 
-    private protected virtual void RestoreEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs) => PutEntry(key, entry, timestampMs);
+    private protected virtual void RestoreEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs) =>
+        PutEntry(key, entry, timestampMs);
 
     private protected virtual PutResult PutEntry(ReadOnlySpan<byte> key, byte[]? entry, long timestampMs)
     {
@@ -126,7 +128,8 @@ internal class KeyValueStore<TKey, TValue>(
         return PutResult.Latest;
     }
 
-    private protected virtual void Log(Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result) =>
+    private protected virtual void Log(
+        Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result) =>
         changelog.Write(key, entry?.AsMemory(TimeBytes), timestampMs, isKept: true);
 
     private protected Stamped<TValue> DecodeEntry(byte[] entry) =>
@@ -139,19 +142,22 @@ internal class KeyValueStore<TKey, TValue>(
         return found.Has;
     }
 
-    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.All() => entries.Scan().Select(DecodePair);
+    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.All() =>
+        entries.Scan().Select(DecodePair);
 
     IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.Range(TKey from, TKey to) =>
         entries.Scan(SerializeKey(from), SerializeKey(to)).Select(DecodePair);
 
-    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.ReverseAll() => entries.ScanBack().Select(DecodePair);
+    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.ReverseAll() =>
+        entries.ScanBack().Select(DecodePair);
 
     IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.ReverseRange(TKey from, TKey to) =>
         entries.ScanBack(SerializeKey(from), SerializeKey(to)).Select(DecodePair);
 
     public IEnumerable<KeyValuePair<TKey, TValue>> WithPrefix<TPrefix>(TPrefix prefix, ISerde<TPrefix>? format = null)
     {
-        var serde = new SerdeBytes<TPrefix>(format ?? SerdeSource.Default.For<TPrefix>(), changelog?.Topic ?? name, isKey: true);
+        var serde = new SerdeBytes<TPrefix>(
+            format ?? SerdeSource.Default.For<TPrefix>(), changelog?.Topic ?? name, isKey: true);
         using var bytes = serde.Write(prefix);
         return entries.ScanPrefix(bytes.Span.ToArray()).Select(DecodePair);
     }
@@ -177,5 +183,6 @@ internal class KeyValueStore<TKey, TValue>(
         return bytes.Span.ToArray();
     }
 
-    private KeyValuePair<TKey, TValue> DecodePair(KeyValuePair<byte[], byte[]> entry) => new(Keys.Read(entry.Key), DecodeEntry(entry.Value).Value);
+    private KeyValuePair<TKey, TValue> DecodePair(KeyValuePair<byte[], byte[]> entry) =>
+        new(Keys.Read(entry.Key), DecodeEntry(entry.Value).Value);
 }

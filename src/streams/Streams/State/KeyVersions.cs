@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 
 namespace Milena.Streams;
 
-/// <summary>The versions of one key, the earliest first. A version without an entry says that the key has no value from then on.</summary>
+/// <summary>
+/// The versions of one key, the earliest first. A version without an entry says that the key has no value from then on.
+/// </summary>
 internal sealed class KeyVersions : IDiskFormat<KeyVersions>
 {
     /// <summary>The approximate memory of a version, without its entry.</summary>
@@ -19,7 +21,8 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
 
     public (long FromMs, byte[]? Entry) this[int index] => _versions[index];
 
-    public static int SizeOf(KeyVersions value) => (int)Math.Min(int.MaxValue, value._entryBytes + ((long)value.Count * VersionBytes));
+    public static int SizeOf(KeyVersions value) =>
+        (int)Math.Min(int.MaxValue, value._entryBytes + ((long)value.Count * VersionBytes));
 
     /// <remarks>
     /// <code>

@@ -3,7 +3,8 @@ namespace Milena.Streams;
 /// <summary>A map in memory, sorted by key bytes, for stores that scan from the first key or by prefix.</summary>
 internal sealed class OrderedMap : ByteMap
 {
-    private readonly SortedSet<Entry> _entries = new(Comparer<Entry>.Create(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key)));
+    private readonly SortedSet<Entry> _entries =
+        new(Comparer<Entry>.Create(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key)));
     private readonly Lock _lock = new();
 
     /// <summary>Null if memory is not reserved.</summary>
@@ -68,7 +69,10 @@ internal sealed class OrderedMap : ByteMap
         }
     }
 
-    /// <summary>Enumerates the entries lazily, in order. Only the writer may call this, and it must not write during the enumeration.</summary>
+    /// <summary>
+    /// Enumerates the entries lazily, in order. Only the writer may call this, and it must not write during the
+    /// enumeration.
+    /// </summary>
     public IEnumerable<KeyValuePair<byte[], byte[]>> EnumerateUnlocked() => _entries.Select(ToPair);
 
     public override void Close()

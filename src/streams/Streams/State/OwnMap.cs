@@ -16,7 +16,8 @@ internal sealed class OwnMap : ByteMap
         {
             if (map.Scan(null, null).Any())
             {
-                throw new StreamsException($"The map for the state store {name} has entries. It has to be empty, because the changelog fills it.");
+                throw new StreamsException(
+                    $"The map for the state store {name} has entries. It has to be empty, because the changelog fills it.");
             }
         }
         catch
@@ -53,9 +54,11 @@ internal sealed class OwnMap : ByteMap
 
     public override void Remove(ReadOnlySpan<byte> key) => PutOrRemove(key, null);
 
-    public override IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null) => _map?.Scan(from, to) ?? [];
+    public override IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null) =>
+        _map?.Scan(from, to) ?? [];
 
-    public override IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) => _map?.ScanBack(from, to) ?? [];
+    public override IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from = null, byte[]? to = null) =>
+        _map?.ScanBack(from, to) ?? [];
 
     public override void Close()
     {

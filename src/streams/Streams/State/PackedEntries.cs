@@ -2,7 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Streams;
 
-/// <summary>A hash table whose entries are packed into large arrays, so that millions of them cost the garbage collector nothing.</summary>
+/// <summary>
+/// A hash table whose entries are packed into large arrays, so that millions of them cost the garbage collector
+/// nothing.
+/// </summary>
 /// <remarks>Not thread-safe. A change may move any entry, so its arguments must not point into the table.</remarks>
 internal sealed class PackedEntries
 {
@@ -14,14 +17,16 @@ internal sealed class PackedEntries
     private readonly EntryArena _arena = new();
 
     /// <summary>
-    /// Probed linearly, so that a missing key misses the processor's cache once. A slot has the key's hash in its upper half, and the entry's
-    /// position in the lower half. A free slot is 0.
+    /// Probed linearly, so that a missing key misses the processor's cache once. A slot has the key's hash in its upper
+    /// half, and the entry's position in the lower half. A free slot is 0.
     /// </summary>
     private ulong[] _slots = new ulong[MinSlots];
 
     public int Count { get; private set; }
 
-    /// <summary>The memory that the entries count as. It leaves space for freed entries, for growing and for sorting.</summary>
+    /// <summary>
+    /// The memory that the entries count as. It leaves space for freed entries, for growing and for sorting.
+    /// </summary>
     public long Bytes { get; private set; }
 
     /// <summary>In no particular order.</summary>

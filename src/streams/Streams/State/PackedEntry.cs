@@ -29,7 +29,8 @@ internal readonly struct PackedEntry(byte[] array, int start)
 
     public Span<byte> Value => array.AsSpan(start + HeaderBytes + KeyLength, Math.Max(0, ValueLength));
 
-    public ReadOnlyMemory<byte> ValueMemory => array.AsMemory(start + HeaderBytes + KeyLength, Math.Max(0, ValueLength));
+    public ReadOnlyMemory<byte> ValueMemory =>
+        array.AsMemory(start + HeaderBytes + KeyLength, Math.Max(0, ValueLength));
 
     /// <summary>A number for the owner. It is 0 for a new key, and stays when the value is replaced.</summary>
     public ref int Tag => ref Field(2);
@@ -73,5 +74,6 @@ internal readonly struct PackedEntry(byte[] array, int start)
     public KeyValuePair<byte[], byte[]?> Copy() => new(Key.ToArray(), HasValue ? Value.ToArray() : null);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private ref int Field(int index) => ref MemoryMarshal.AsRef<int>(array.AsSpan(start + (index * sizeof(int)), sizeof(int)));
+    private ref int Field(int index) =>
+        ref MemoryMarshal.AsRef<int>(array.AsSpan(start + (index * sizeof(int)), sizeof(int)));
 }

@@ -26,7 +26,8 @@ namespace Milena.Streams;
 ///        int64   unused
 /// </code>
 /// </remarks>
-internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog) : IManagedStore
+internal sealed class RecordBuffer<TKey, TValue>(
+    string name, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog) : IManagedStore
 {
     private const int KeyOffset = sizeof(byte) + sizeof(long);
 
@@ -133,7 +134,8 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
         var headers = new KeyValuePair<string, byte[]?>[reader.ReadInt32()];
         for (var i = 0; i < headers.Length; i++)
         {
-            headers[i] = new KeyValuePair<string, byte[]?>(Encoding.UTF8.GetString(reader.ReadBytes()!), reader.ReadBytes());
+            headers[i] = new KeyValuePair<string, byte[]?>(
+                Encoding.UTF8.GetString(reader.ReadBytes()!), reader.ReadBytes());
         }
 
         // Skip the prior and the old value.
@@ -141,7 +143,8 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
         reader.ReadBytes();
 
         var key = _keys.Read(storeKey.AsSpan(KeyOffset, storeKey.Length - KeyOffset - sizeof(int)));
-        var record = new Record<TKey, TValue>(new Maybe<TKey>(key), new Maybe<TValue>(_values.Read(reader.ReadBytes())), timestamp, headers);
+        var record = new Record<TKey, TValue>(
+            new Maybe<TKey>(key), new Maybe<TValue>(_values.Read(reader.ReadBytes())), timestamp, headers);
         (TopicPartition, long)? source = partition < 0 ? null : (new TopicPartition(topic, partition), offset);
         return new Buffered<TKey, TValue>(storeKey, record, source);
     }
@@ -190,4 +193,5 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
 /// <summary>A record that waits.</summary>
 /// <param name="Entry">The key by which it is removed from the buffer.</param>
 /// <param name="Source">Where it comes from.</param>
-internal readonly record struct Buffered<TKey, TValue>(byte[] Entry, Record<TKey, TValue> Record, (TopicPartition Partition, long Offset)? Source);
+internal readonly record struct Buffered<TKey, TValue>(
+    byte[] Entry, Record<TKey, TValue> Record, (TopicPartition Partition, long Offset)? Source);

@@ -3,7 +3,9 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Serializes and deserializes synchronously, for code that cannot await: state stores, and the input of a source.</summary>
+/// <summary>
+/// Serializes and deserializes synchronously, for code that cannot await: state stores, and the input of a source.
+/// </summary>
 /// <remarks>A serde that has to fetch a schema first is waited for. That happens once for each schema.</remarks>
 internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
 {
@@ -13,7 +15,8 @@ internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
     /// <summary>The bytes belong to the caller until the result is disposed.</summary>
     public Written Write(T value)
     {
-        // Take the buffer out of its field while it is in use. Concurrent readers on other threads then create their own.
+        // Take the buffer out of its field while it is in use. Concurrent readers on other threads then create their
+        // own.
         var writer = Interlocked.Exchange(ref _writer, null) ?? new ArrayBufferWriter<byte>(64);
         writer.ResetWrittenCount();
         WriteTo(value, writer);
@@ -67,5 +70,7 @@ internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
     }
 }
 
-/// <summary>A serde could not fetch what it needs, such as a schema. Other records would fail in the same way.</summary>
+/// <summary>
+/// A serde could not fetch what it needs, such as a schema. Other records would fail in the same way.
+/// </summary>
 internal sealed class SerdeNotReadyException(string message, Exception inner) : StreamsException(message, inner);

@@ -17,10 +17,12 @@ public interface IReadOnlySessionStore<TKey, TValue> : IStateStore
 
 /// <summary>A value for each key and session.</summary>
 /// <remarks>
-/// A key's sessions never overlap, so their ends are unique. Entries are therefore indexed by the end, and store the start in front of the value.
-/// So the time that <see cref="WindowEntries"/> calls <c>StartMs</c> is the session's end here.
+/// A key's sessions never overlap, so their ends are unique. Entries are therefore indexed by the end, and store the
+/// start in front of the value. So the time that <see cref="WindowEntries"/> calls <c>StartMs</c> is the session's end
+/// here.
 /// </remarks>
-internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
+internal sealed class SessionStore<TKey, TValue>(
+    string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IReadOnlySessionStore<TKey, TValue>, IPersistentStore
 {
     private const int TimeBytes = sizeof(long);
@@ -63,7 +65,10 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         return sessions;
     }
 
-    /// <summary>All sessions that end between two times, both included: by their ends, their beginnings and the bytes of their keys.</summary>
+    /// <summary>
+    /// All sessions that end between two times, both included: by their ends, their beginnings and the bytes of their
+    /// keys.
+    /// </summary>
     public IEnumerable<(Windowed<TKey> Key, Maybe<TValue> Value)> FetchAll(long fromMs, long toMs) =>
         Entries.FetchAll(fromMs, toMs)
             .OrderBy(entry => entry.StartMs)
@@ -88,7 +93,8 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
             keyBytes.Span.CopyTo(sessionKey);
             BinaryPrimitives.WriteInt64BigEndian(sessionKey.AsSpan(keyBytes.Span.Length), session.EndMs);
             BinaryPrimitives.WriteInt64BigEndian(sessionKey.AsSpan(keyBytes.Span.Length + TimeBytes), session.StartMs);
-            // Use at least the session's end as the timestamp: the changelog is purged by record timestamps, and a session expires by its end.
+            // Use at least the session's end as the timestamp: the changelog is purged by record timestamps, and a
+            // session expires by its end.
             Changelog.Write(sessionKey, entry?.AsMemory(TimeBytes), Math.Max(timestampMs, session.EndMs));
         }
     }
@@ -116,8 +122,10 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         return found.Has;
     }
 
-    IEnumerable<KeyValuePair<Window, TValue>> IReadOnlySessionStore<TKey, TValue>.Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
-        Find(key, from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds()).Select(entry => KeyValuePair.Create(entry.Window, entry.Value));
+    IEnumerable<KeyValuePair<Window, TValue>> IReadOnlySessionStore<TKey, TValue>.Fetch(
+        TKey key, DateTimeOffset from, DateTimeOffset to) =>
+        Find(key, from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds())
+            .Select(entry => KeyValuePair.Create(entry.Window, entry.Value));
 
     private static byte[] CreateEntry(long startMs, ReadOnlySpan<byte> value)
     {

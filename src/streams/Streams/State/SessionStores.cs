@@ -7,7 +7,12 @@ internal static class SessionStores
 {
     /// <exception cref="ArgumentException">Sessions would be gone before they are closed.</exception>
     public static StoreDefinition Describe<TKey, TValue>(
-        string name, SessionWindows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, EmitStrategy emit)
+        string name,
+        SessionWindows windows,
+        ISerde<TKey> keys,
+        ISerde<TValue> values,
+        Materialized<TKey, TValue>? options,
+        EmitStrategy emit)
     {
         Stores.ThrowIfOwnStore(name, options, "sessions");
         var retention = options?.Retention ?? windows.ClosesAfter;
@@ -18,7 +23,8 @@ internal static class SessionStores
                     + "their gap and the time for late records.", nameof(options));
         }
 
-        // Add a millisecond, because a session's end is inclusive: it still accepts records at the last millisecond of the retention.
+        // Add a millisecond, because a session's end is inclusive: it still accepts records at the last millisecond of
+        // the retention.
         var retentionMs = Milliseconds.Add(Milliseconds.Of(retention), 1);
         SessionStore<TKey, TValue> CreateStore(string store, TaskContext context, Changelog? changelog)
         {

@@ -7,8 +7,9 @@ namespace Milena.Streams;
 
 /// <summary>Enumerates copies of packed entries in the order of their keys' bytes.</summary>
 /// <remarks>
-/// It sorts by the first bytes after the prefix that all keys share, and each run of equal ones by the next bytes. Comparing whole keys would miss
-/// the processor's cache for each comparison. Its loops skip tiered compilation, because a restore runs in a process that has just started.
+/// It sorts by the first bytes after the prefix that all keys share, and each run of equal ones by the next bytes.
+/// Comparing whole keys would miss the processor's cache for each comparison. Its loops skip tiered compilation,
+/// because a restore runs in a process that has just started.
 /// </remarks>
 internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>
 {
@@ -41,7 +42,8 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
 
     public int Count { get; }
 
-    public IEnumerator<KeyValuePair<byte[], byte[]?>> GetEnumerator() => Enumerable.Range(0, Count).Select(i => EntryAt(i).Copy()).GetEnumerator();
+    public IEnumerator<KeyValuePair<byte[], byte[]?>> GetEnumerator() =>
+        Enumerable.Range(0, Count).Select(i => EntryAt(i).Copy()).GetEnumerator();
 
     /// <summary>As enumerating, without garbage: the arrays are used again after each call.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -74,7 +76,10 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
         return array;
     }
 
-    /// <summary>The first bytes of a key as a number. The length in its last byte puts a key before the longer keys that begin with it.</summary>
+    /// <summary>
+    /// The first bytes of a key as a number. The length in its last byte puts a key before the longer keys that begin
+    /// with it.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong DigitOf(ReadOnlySpan<byte> key)
     {
@@ -92,7 +97,9 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
         return digit;
     }
 
-    /// <summary>A radix sort in place, from the highest bits that differ. Each level of its recursion settles eight bits.</summary>
+    /// <summary>
+    /// A radix sort in place, from the highest bits that differ. Each level of its recursion settles eight bits.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Sort(Span<ulong> digits, Span<uint> positions)
     {
@@ -165,7 +172,8 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
 
         for (var group = 0; group < ends.Length; group++)
         {
-            // Each swap settles one digit. Sweeping, instead of following the displaced digit, keeps the swaps independent of each other.
+            // Each swap settles one digit. Sweeping, instead of following the displaced digit, keeps the swaps
+            // independent of each other.
             while (next[group] < ends[group])
             {
                 for (var from = next[group]; from < ends[group]; from++)
@@ -213,7 +221,9 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
         }
     }
 
-    /// <summary>Also touches the next entries in a tight loop, in which the processor waits for their cache misses together.</summary>
+    /// <summary>
+    /// Also touches the next entries in a tight loop, in which the processor waits for their cache misses together.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private PackedEntry EntryAt(int index)
     {

@@ -9,10 +9,12 @@ namespace Milena.Streams;
 /// <param name="At">A time at which the changelog ended there.</param>
 internal sealed record StoreCheckpoint(Guid TopicId, long Offset, DateTimeOffset At);
 
-/// <summary>The folder for the saved stores of one application that no task is using. Several processes may share it.</summary>
+/// <summary>
+/// The folder for the saved stores of one application that no task is using. Several processes may share it.
+/// </summary>
 /// <remarks>
-/// Each store is a folder that is published by a rename, and claimed by a rename before it is read. So state that was in use is never found after a
-/// crash. Nothing is synced; a checksum detects damage from a power cut.
+/// Each store is a folder that is published by a rename, and claimed by a rename before it is read. So state that was
+/// in use is never found after a crash. Nothing is synced; a checksum detects damage from a power cut.
 /// </remarks>
 internal sealed class StateFolder(string directory, string applicationId)
 {
@@ -36,7 +38,9 @@ internal sealed class StateFolder(string directory, string applicationId)
         {
             var name = Path.GetFileName(folder);
             var dash = name.LastIndexOf('-');
-            if (dash > 0 && int.TryParse(name[(dash + 1)..], out var partition) && storesByFolderName.TryGetValue(name[..dash], out var store))
+            if (dash > 0
+                && int.TryParse(name[(dash + 1)..], out var partition)
+                && storesByFolderName.TryGetValue(name[..dash], out var store))
             {
                 yield return (store, partition);
             }
@@ -49,8 +53,8 @@ internal sealed class StateFolder(string directory, string applicationId)
         var folder = Directory.CreateDirectory(CreateTemporaryPath()).FullName;
         try
         {
-            // Require twice the heap size to be free: the file is smaller than the heap, and others need the disk too, such as a
-            // broker on the same node.
+            // Require twice the heap size to be free: the file is smaller than the heap, and others need the disk too,
+            // such as a broker on the same node.
             if (new DriveInfo(folder).AvailableFreeSpace < 2 * GC.GetTotalMemory(forceFullCollection: false))
             {
                 throw new IOException($"The disk of {_path} has little free space.");
@@ -80,7 +84,8 @@ internal sealed class StateFolder(string directory, string applicationId)
     /// <param name="isUsable">Decides by the position. The store is emptied only after that.</param>
     /// <returns>Null if the store was left unchanged.</returns>
     /// <exception cref="Exception">The files are damaged. The store may hold a part of them.</exception>
-    public async Task<StoreCheckpoint?> TakeAsync(IPersistentStore store, int partition, Func<StoreCheckpoint, Task<bool>> isUsable)
+    public async Task<StoreCheckpoint?> TakeAsync(
+        IPersistentStore store, int partition, Func<StoreCheckpoint, Task<bool>> isUsable)
     {
         var saved = FindFolder(store, partition);
         if (saved is null)
@@ -140,7 +145,9 @@ internal sealed class StateFolder(string directory, string applicationId)
 
     public void DeleteAll() => FindRoots().ForEach(DeleteIfExists);
 
-    /// <summary>Finds a folder by its exact name. Where case is ignored, the path alone may lead to the folder of another name.</summary>
+    /// <summary>
+    /// Finds a folder by its exact name. Where case is ignored, the path alone may lead to the folder of another name.
+    /// </summary>
     private static string? FindFolderByExactName(string parent, string name)
     {
         if (!Directory.Exists(Path.Combine(parent, name)))
@@ -190,7 +197,8 @@ internal sealed class StateFolder(string directory, string applicationId)
         return FindLegacyRoot() is { } root ? FindFolderByExactName(root, $"{store.Name}-{partition}") : null;
     }
 
-    private string GetStorePath(IPersistentStore store, int partition) => Path.Combine(_path, $"{FileNames.ToPortable(store.Name)}-{partition}");
+    private string GetStorePath(IPersistentStore store, int partition) =>
+        Path.Combine(_path, $"{FileNames.ToPortable(store.Name)}-{partition}");
 
     private string CreateTemporaryPath() => Path.Combine(_path, $"{Guid.NewGuid():N}.tmp");
 }

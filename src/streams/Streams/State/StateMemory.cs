@@ -16,7 +16,10 @@ internal sealed class StateMemory(IStateDisk? disk, long maxBytes, Action<long>?
 
     public bool HasDisk => disk is not null;
 
-    /// <summary>Whether the state has outgrown the memory, and the disk keeps files. Opening those is faster than loading entries.</summary>
+    /// <summary>
+    /// Whether the state has outgrown the memory, and the disk keeps files. Opening those is faster than loading
+    /// entries.
+    /// </summary>
     public bool SavesToDisk => _hasOpenedDisk && disk?.Folder is not null;
 
     /// <summary>The smallest amount of memory that is worth writing to disk.</summary>
@@ -39,7 +42,8 @@ internal sealed class StateMemory(IStateDisk? disk, long maxBytes, Action<long>?
     /// <returns>Null if memory is not reserved.</returns>
     public StoreSize? CreateSize() => reserve is null ? null : new StoreSize(reserve);
 
-    public ByteMap CreateMap(string name) => disk is null ? new MemoryMap { Size = CreateSize() } : new GrowingMap(name, this);
+    public ByteMap CreateMap(string name) =>
+        disk is null ? new MemoryMap { Size = CreateSize() } : new GrowingMap(name, this);
 
     public BufferEntries CreateBuffer(string name) => disk is null ? new MemoryBuffer() : new GrowingBuffer(name, this);
 

@@ -33,7 +33,8 @@ internal abstract class StoreDefinition(string name)
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// Whether the application deletes expired entries from the changelog. The topic settings may leave that to the brokers instead.
+    /// Whether the application deletes expired entries from the changelog. The topic settings may leave that to the
+    /// brokers instead.
     /// </summary>
     public bool IsPurged
     {
@@ -52,7 +53,8 @@ internal abstract class StoreDefinition(string name)
     public abstract IManagedStore Create(TaskContext context, Changelog? changelog);
 }
 
-internal sealed class StoreDefinition<TStore>(string name, Func<string, TaskContext, Changelog?, TStore> create) : StoreDefinition(name)
+internal sealed class StoreDefinition<TStore>(string name, Func<string, TaskContext, Changelog?, TStore> create)
+    : StoreDefinition(name)
     where TStore : IManagedStore
 {
     public override IManagedStore Create(TaskContext context, Changelog? changelog) => create(Name, context, changelog);

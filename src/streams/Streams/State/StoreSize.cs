@@ -7,7 +7,8 @@ internal sealed class StoreSize(Action<long> reserve)
     private long _bytes;
 
     /// <param name="value">Null for an entry that does not exist.</param>
-    public static long EstimateEntryBytes(ReadOnlySpan<byte> key, byte[]? value) => value is null ? 0 : StateMemory.EntryBytes + key.Length + value.LongLength;
+    public static long EstimateEntryBytes(ReadOnlySpan<byte> key, byte[]? value) =>
+        value is null ? 0 : StateMemory.EntryBytes + key.Length + value.LongLength;
 
     /// <summary>Call it before the store changes, so that a rejection leaves the store as it was.</summary>
     public void Add(long bytes)

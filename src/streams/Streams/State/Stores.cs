@@ -7,7 +7,11 @@ namespace Milena.Streams;
 internal static class Stores
 {
     public static StoreDefinition DefineKeyValueStore<TKey, TValue>(
-        string name, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, bool isGlobal = false)
+        string name,
+        ISerde<TKey> keys,
+        ISerde<TValue> values,
+        Materialized<TKey, TValue>? options,
+        bool isGlobal = false)
     {
         var topicSettings = options?.TopicSettings ?? new Dictionary<string, string>();
         if (options?.History is not null)
@@ -78,7 +82,8 @@ internal static class Stores
         WindowStore<TKey, TValue> CreateStore(string store, TaskContext context, Changelog? changelog)
         {
             var isOrderedByTime = emit == EmitStrategy.OnWindowClose;
-            var entries = context.Memory.CreateWindows($"{store}-{context.Id}", Milliseconds.Of(retention), isOrderedByTime);
+            var entries = context.Memory.CreateWindows(
+                $"{store}-{context.Id}", Milliseconds.Of(retention), isOrderedByTime);
             return new(store, entries, windows.Length, options?.Keys ?? keys, options?.Values ?? values, changelog);
         }
 
@@ -93,7 +98,8 @@ internal static class Stores
     }
 
     /// <summary>A version may be compacted away only when it is no part of the history any more.</summary>
-    private static Dictionary<string, string> WithCompactionLag(IReadOnlyDictionary<string, string> settings, TimeSpan history)
+    private static Dictionary<string, string> WithCompactionLag(
+        IReadOnlyDictionary<string, string> settings, TimeSpan history)
     {
         var lag = history + TimeSpan.FromDays(1);
         var extended = new Dictionary<string, string>(settings);

@@ -5,7 +5,12 @@ namespace Milena.Streams;
 
 /// <summary>A table's updates that wait to be emitted: the last one of each key.</summary>
 internal sealed class SuppressBuffer<TKey, TValue>(
-    string name, BufferEntries entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog) : IPersistentStore
+    string name,
+    BufferEntries entries,
+    ISerde<TKey> keys,
+    ISerde<TValue> values,
+    TaskContext context,
+    Changelog? changelog) : IPersistentStore
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, changelog?.Topic ?? name, isKey: false);
@@ -25,7 +30,9 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     /// <summary>The time of the entry that leaves next; null if none waits.</summary>
     public long? FirstTimeMs => entries.FirstTimeMs;
 
-    /// <param name="timeMs">The time that decides when the entry is emitted. An entry that is already buffered keeps its time.</param>
+    /// <param name="timeMs">
+    /// The time that decides when the entry is emitted. An entry that is already buffered keeps its time.
+    /// </param>
     public void Put(long timeMs, in Record<TKey, Change<TValue>> record)
     {
         using var keyBytes = _keys.Write(record.Key);
@@ -38,7 +45,8 @@ internal sealed class SuppressBuffer<TKey, TValue>(
             prior = BufferedChange.Read(buffered, out leavesAt).Prior;
         }
 
-        var change = new BufferedChange(context.Source, record.TimestampMs, record.Headers, prior, old, SerializeValue(record.Value.New));
+        var change = new BufferedChange(
+            context.Source, record.TimestampMs, record.Headers, prior, old, SerializeValue(record.Value.New));
         entries.Put(keyBytes.Span, leavesAt, change.Write(leavesAt), change.EstimateSize(keyBytes.Span.Length));
         MarkDirty(keyBytes.Span);
     }
@@ -49,7 +57,8 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         var (_, keyBytes, value) = entries.First ?? throw new InvalidOperationException("Nothing waits.");
         var buffered = BufferedChange.Read(value, out _);
         var key = new Maybe<TKey>(_keys.Read(keyBytes));
-        var change = new Maybe<Change<TValue>>(new Change<TValue>(DeserializeValue(buffered.New), DeserializeValue(buffered.Old)));
+        var change = new Maybe<Change<TValue>>(
+            new Change<TValue>(DeserializeValue(buffered.New), DeserializeValue(buffered.Old)));
         var record = new Record<TKey, Change<TValue>>(key, change, buffered.TimestampMs, buffered.Headers);
         return (record, buffered.Source);
     }
@@ -79,7 +88,10 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         return true;
     }
 
-    /// <summary>Writes the changes to the changelog. An entry that was added and removed since the last call is written as a tombstone.</summary>
+    /// <summary>
+    /// Writes the changes to the changelog. An entry that was added and removed since the last call is written as a
+    /// tombstone.
+    /// </summary>
     public void WriteToChangelog()
     {
         if (changelog is null || _dirtyKeys.Count == 0)
@@ -135,5 +147,6 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         return bytes.Span.ToArray();
     }
 
-    private Maybe<TValue> DeserializeValue(byte[]? bytes) => bytes is null ? default : new Maybe<TValue>(_values.Read(bytes));
+    private Maybe<TValue> DeserializeValue(byte[]? bytes) =>
+        bytes is null ? default : new Maybe<TValue>(_values.Read(bytes));
 }

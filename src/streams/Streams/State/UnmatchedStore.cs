@@ -18,7 +18,8 @@ namespace Milena.Streams;
 ///          bytes  the record's value
 /// </code>
 /// </remarks>
-internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Changelog? changelog, StoreSize? size = null) : IManagedStore
+internal sealed class UnmatchedStore<TKey>(
+    string name, ISerde<TKey> keys, Changelog? changelog, StoreSize? size = null) : IManagedStore
 {
     private const int SideOffset = sizeof(long);
     private const int KeyOffset = SideOffset + sizeof(byte);
@@ -38,7 +39,9 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     /// <summary>The latest time of both sides.</summary>
     public long LatestMs { get; set; } = -1;
 
-    /// <summary>No search for closed records is needed while records with this timestamp can still find a partner.</summary>
+    /// <summary>
+    /// No search for closed records is needed while records with this timestamp can still find a partner.
+    /// </summary>
     public long NextMs { get; private set; } = long.MaxValue;
 
     public void Add(TKey key, long timestampMs, bool isThis, ReadOnlySpan<byte> value, long recordTimeMs)
@@ -67,7 +70,9 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     }
 
     /// <summary>The records that can no longer get a partner.</summary>
-    /// <param name="thisMs">How long after a record's time a partner may come, for the side on which the join was called.</param>
+    /// <param name="thisMs">
+    /// How long after a record's time a partner may come, for the side on which the join was called.
+    /// </param>
     /// <param name="otherMs">As <paramref name="thisMs"/>, for the other side.</param>
     public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
@@ -87,7 +92,8 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
             if (IsClosed(entry))
             {
                 var key = _keys.Read(entry.Key.AsSpan(KeyOffset));
-                closed.Add(new Unmatched<TKey>(entry.Key, key, entry.TimestampMs, entry.IsThis, ReadValues(entry.List)));
+                closed.Add(
+                    new Unmatched<TKey>(entry.Key, key, entry.TimestampMs, entry.IsThis, ReadValues(entry.List)));
             }
         }
 
@@ -116,8 +122,9 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     public void Close() => _entries.Close();
 
     /// <summary>
-    /// The time of the record that follows the oldest open records of both sides, or else of the last one. Any time from the oldest open record on
-    /// gives the same results; with this one they come at the same moment as in Kafka Streams, and a record is examined only a few times.
+    /// The time of the record that follows the oldest open records of both sides, or else of the last one. Any time
+    /// from the oldest open record on gives the same results; with this one they come at the same moment as in Kafka
+    /// Streams, and a record is examined only a few times.
     /// </summary>
     private static long FindNextSearchMs(IEnumerable<Waiting> entries, Func<Waiting, bool> isClosed)
     {
@@ -189,4 +196,5 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
 
 /// <summary>Records of one key, time and side that stay without a partner.</summary>
 /// <param name="Entry">The key by which they are removed from the store.</param>
-internal sealed record Unmatched<TKey>(byte[] Entry, TKey Key, long TimestampMs, bool IsThis, IReadOnlyList<byte[]> Values);
+internal sealed record Unmatched<TKey>(
+    byte[] Entry, TKey Key, long TimestampMs, bool IsThis, IReadOnlyList<byte[]> Values);

@@ -5,11 +5,18 @@ namespace Milena.Streams;
 
 /// <summary>The values of each key over time. Besides the latest, it knows those of its history.</summary>
 internal sealed class VersionedStore<TKey, TValue>(
-    string name, ByteMap latest, TimeSpan history, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
+    string name,
+    ByteMap latest,
+    TimeSpan history,
+    ISerde<TKey> keys,
+    ISerde<TValue> values,
+    TaskContext context,
+    Changelog? changelog)
     : KeyValueStore<TKey, TValue>(name, latest, keys, values, context, changelog), IVersionedKeyValueStore<TKey, TValue>
 {
     private readonly Versions _versions = new(
-        (long)history.TotalMilliseconds, context.Memory.HasDisk ? new($"{name}-{context.Id}-history", context.Memory) : null);
+        (long)history.TotalMilliseconds,
+        context.Memory.HasDisk ? new($"{name}-{context.Id}-history", context.Memory) : null);
 
     public override string? Shape { get; } = $"{latest.Shape} with a history of {history}";
 
@@ -19,12 +26,14 @@ internal sealed class VersionedStore<TKey, TValue>(
         return _versions.Find(bytes.Span, timestampMs) is { } found ? DecodeEntry(found) : default;
     }
 
-    public override IReadOnlyList<Versioned<TValue>> VersionsOf(TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null)
+    public override IReadOnlyList<Versioned<TValue>> VersionsOf(
+        TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null)
     {
         using var bytes = Keys.Write(key);
         var fromMs = from?.ToUnixTimeMilliseconds() ?? long.MinValue;
         var toMs = to?.ToUnixTimeMilliseconds() ?? long.MaxValue;
-        return _versions.FindBetween(bytes.Span, fromMs, toMs).ConvertAll(version => DecodeVersion(version.Entry, version.UntilMs));
+        return _versions.FindBetween(bytes.Span, fromMs, toMs)
+            .ConvertAll(version => DecodeVersion(version.Entry, version.UntilMs));
     }
 
     public override void RestoreBorrowed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timestampMs) =>
@@ -51,9 +60,11 @@ internal sealed class VersionedStore<TKey, TValue>(
     void IVersionedKeyValueStore<TKey, TValue>.Put(TKey key, TValue value, DateTimeOffset timestamp) => Put(
         key, Maybe.Of(value), timestamp.ToUnixTimeMilliseconds());
 
-    void IVersionedKeyValueStore<TKey, TValue>.Delete(TKey key, DateTimeOffset timestamp) => Put(key, default, timestamp.ToUnixTimeMilliseconds());
+    void IVersionedKeyValueStore<TKey, TValue>.Delete(TKey key, DateTimeOffset timestamp) =>
+        Put(key, default, timestamp.ToUnixTimeMilliseconds());
 
-    bool IVersionedKeyValueStore<TKey, TValue>.TryGet(TKey key, DateTimeOffset asOf, [MaybeNullWhen(false)] out TValue value)
+    bool IVersionedKeyValueStore<TKey, TValue>.TryGet(
+        TKey key, DateTimeOffset asOf, [MaybeNullWhen(false)] out TValue value)
     {
         var found = GetAsOf(key, asOf.ToUnixTimeMilliseconds());
         value = found.Value;
@@ -81,11 +92,13 @@ internal sealed class VersionedStore<TKey, TValue>(
     {
         var stamped = DecodeEntry(entry);
         DateTimeOffset? until = untilMs is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(untilMs.Value);
-        return new Versioned<TValue>(stamped.Value, DateTimeOffset.FromUnixTimeMilliseconds(stamped.TimestampMs), until);
+        return new Versioned<TValue>(
+            stamped.Value, DateTimeOffset.FromUnixTimeMilliseconds(stamped.TimestampMs), until);
     }
 
     /// <summary>Every version is written, as all are part of the history.</summary>
-    private protected override void Log(Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result)
+    private protected override void Log(
+        Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result)
     {
         changelog.WriteUnbuffered(key, entry?.AsMemory(TimeBytes), timestampMs);
         if (result != PutResult.Latest)

@@ -14,7 +14,8 @@ internal enum PutResult
 }
 
 /// <summary>
-/// Entries by key and the time from which they hold, for one writer and any number of readers. Each holds until the next one of its key.
+/// Entries by key and the time from which they hold, for one writer and any number of readers. Each holds until the
+/// next one of its key.
 /// </summary>
 /// <param name="historyMs">How far back from the latest time of all keys it reaches.</param>
 /// <param name="growing">Keeps the versions where there is a disk; null to keep all in memory.</param>
@@ -25,15 +26,18 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     private long _latestMs = -1;
     private long _sweptMs = -1;
 
-    /// <summary>The entries that have to be put before the next sweep, so that reading all keys from the disk costs little for each.</summary>
+    /// <summary>
+    /// The entries that have to be put before the next sweep, so that reading all keys from the disk costs little for
+    /// each.
+    /// </summary>
     private long _putsBeforeSweep;
 
     private long HistoryStartMs => _latestMs - historyMs;
 
     /// <param name="entry">Null says that the key has no value from then on.</param>
     /// <param name="isRestored">
-    /// Whether the entry comes from the changelog. There, a key's latest value may be older than the history, and follow later
-    /// timestamps of other keys.
+    /// Whether the entry comes from the changelog. There, a key's latest value may be older than the history, and
+    /// follow later timestamps of other keys.
     /// </param>
     public PutResult Put(ReadOnlySpan<byte> key, byte[]? entry, long fromMs, bool isRestored = false)
     {
@@ -45,8 +49,8 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
                 return PutResult.Refused;
             }
 
-            // Refused entries are in the changelog too, and the latest value follows them only if the task reached its next commit. So do not let
-            // them replace a known value.
+            // Refused entries are in the changelog too, and the latest value follows them only if the task reached its
+            // next commit. So do not let them replace a known value.
             if (isBeforeHistory && GetVersions(key) is { IsDoubtful: false })
             {
                 return PutResult.Refused;
@@ -54,7 +58,8 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
 
             _latestMs = Math.Max(_latestMs, fromMs);
             SweepIfDue();
-            // Compaction may have removed the value that was originally accepted. Of the remaining old records, the last one counts.
+            // Compaction may have removed the value that was originally accepted. Of the remaining old records, the
+            // last one counts.
             var known = isBeforeHistory ? null : GetVersions(key);
             var versions = known ?? new KeyVersions();
             versions.IsDoubtful = isBeforeHistory;
@@ -69,7 +74,10 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         }
     }
 
-    /// <summary>The entry that held at a time; null if there was none, or the time is before the history and a later one is known.</summary>
+    /// <summary>
+    /// The entry that held at a time; null if there was none, or the time is before the history and a later one is
+    /// known.
+    /// </summary>
     public byte[]? Find(ReadOnlySpan<byte> key, long atMs)
     {
         lock (_lock)
@@ -90,7 +98,10 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         }
     }
 
-    /// <summary>The entries that held between two times, both included, and within the history. Each has the time at which it ended.</summary>
+    /// <summary>
+    /// The entries that held between two times, both included, and within the history. Each has the time at which it
+    /// ended.
+    /// </summary>
     public List<(byte[] Entry, long? UntilMs)> FindBetween(ReadOnlySpan<byte> key, long fromMs, long toMs)
     {
         lock (_lock)
@@ -115,7 +126,10 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         }
     }
 
-    /// <summary>A key's last entry and the time from which it is valid. For an unknown key: no value, since the start of the history.</summary>
+    /// <summary>
+    /// A key's last entry and the time from which it is valid. For an unknown key: no value, since the start of the
+    /// history.
+    /// </summary>
     public (long FromMs, byte[]? Entry) GetLatest(ReadOnlySpan<byte> key)
     {
         lock (_lock)

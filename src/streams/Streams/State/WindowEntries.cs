@@ -1,6 +1,9 @@
 namespace Milena.Streams;
 
-/// <summary>Values by key and window start, for one writer and any number of readers. Entries older than the retention are removed.</summary>
+/// <summary>
+/// Values by key and window start, for one writer and any number of readers. Entries older than the retention are
+/// removed.
+/// </summary>
 internal abstract class WindowEntries(long retentionMs)
 {
     private long _latestMs = -1;
@@ -12,7 +15,10 @@ internal abstract class WindowEntries(long retentionMs)
     /// <inheritdoc cref="IPersistentStore.Shape"/>
     public abstract string Shape { get; }
 
-    /// <summary>The time from which the retention is counted: the latest beginning, as far as the limit has allowed. It never moves back.</summary>
+    /// <summary>
+    /// The time from which the retention is counted: the latest beginning, as far as the limit has allowed. It never
+    /// moves back.
+    /// </summary>
     public long ReachedMs { get; private set; } = -1;
 
     protected long RetentionMs => retentionMs;
@@ -45,13 +51,20 @@ internal abstract class WindowEntries(long retentionMs)
     /// <returns>False if the window is older than the retention.</returns>
     public abstract bool Put(ReadOnlySpan<byte> key, long startMs, byte[]? value);
 
-    /// <summary>Like <see cref="Put"/>, but keeps the window's existing values. An entry that is older than the retention is ignored.</summary>
+    /// <summary>
+    /// Like <see cref="Put"/>, but keeps the window's existing values. An entry that is older than the retention is
+    /// ignored.
+    /// </summary>
     public abstract void Add(ReadOnlySpan<byte> key, long startMs, ReadOnlySpan<byte> value);
 
-    /// <summary>Windows that begin between two times, both included, the earliest first, as they were at the call.</summary>
+    /// <summary>
+    /// Windows that begin between two times, both included, the earliest first, as they were at the call.
+    /// </summary>
     public abstract IReadOnlyList<(long StartMs, byte[] Value)> Fetch(ReadOnlySpan<byte> key, long fromMs, long toMs);
 
-    /// <summary>The windows of all keys that begin between two times, both included, ordered by time and then by key bytes.</summary>
+    /// <summary>
+    /// The windows of all keys that begin between two times, both included, ordered by time and then by key bytes.
+    /// </summary>
     public abstract IReadOnlyList<(byte[] Key, long StartMs, byte[] Value)> FetchAll(long fromMs, long toMs);
 
     /// <inheritdoc cref="IPersistentStore.Save"/>
@@ -100,11 +113,14 @@ internal abstract class WindowEntries(long retentionMs)
 
 /// <summary>Windows in memory.</summary>
 /// <param name="isOrderedByTime">
-/// Keeps an index by time, so that the cost of <see cref="FetchAll"/> depends on the size of its result, not of the store.
+/// Keeps an index by time, so that the cost of <see cref="FetchAll"/> depends on the size of its result, not of the
+/// store.
 /// </param>
 internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = false) : WindowEntries(retentionMs)
 {
-    private readonly SortedSet<(long StartMs, byte[]? Key)>? _timeIndex = isOrderedByTime ? new(WindowOrder.Instance) : null;
+    private readonly SortedSet<(long StartMs, byte[]? Key)>? _timeIndex = isOrderedByTime
+        ? new(WindowOrder.Instance)
+        : null;
     private readonly Dictionary<byte[], List<(long StartMs, byte[] Value)>> _byKey = new(ByteKeys.Instance);
     private long _sweptMs = -1;
 
@@ -227,7 +243,8 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
             }
         }
 
-        found.Sort(static (left, right) => WindowOrder.Instance.Compare((left.StartMs, left.Key), (right.StartMs, right.Key)));
+        found.Sort(
+            static (left, right) => WindowOrder.Instance.Compare((left.StartMs, left.Key), (right.StartMs, right.Key)));
         return found;
     }
 
@@ -275,8 +292,11 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     }
 
     /// <summary>Returns the key array that the dictionary already holds, so that the index needs no copy.</summary>
-    private static byte[] GetStoredKey(Dictionary<byte[], List<(long StartMs, byte[] Value)>> byKey, ReadOnlySpan<byte> key) =>
-        byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var storedKey, out _) ? storedKey : key.ToArray();
+    private static byte[] GetStoredKey(
+        Dictionary<byte[], List<(long StartMs, byte[] Value)>> byKey, ReadOnlySpan<byte> key) =>
+        byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var storedKey, out _)
+            ? storedKey
+            : key.ToArray();
 
     private static long EstimateKeyBytes(ReadOnlySpan<byte> key) => StoreSize.EstimateEntryBytes(key, []);
 

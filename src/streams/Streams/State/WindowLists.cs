@@ -5,7 +5,10 @@ internal static class WindowLists
 {
     extension(List<(long StartMs, byte[] Value)> windows)
     {
-        /// <returns>The index of the last entry with this start. If there is none, the bitwise complement of the insertion index.</returns>
+        /// <returns>
+        /// The index of the last entry with this start. If there is none, the bitwise complement of the insertion
+        /// index.
+        /// </returns>
         public int IndexOfWindow(long startMs)
         {
             var count = windows.CountUntil(startMs);
@@ -35,7 +38,8 @@ internal static class WindowLists
         }
 
         /// <summary>Adds a value behind those that its time has already.</summary>
-        public void AddWindow(long startMs, byte[] value) => windows.Insert(windows.CountUntil(startMs), (startMs, value));
+        public void AddWindow(long startMs, byte[] value) =>
+            windows.Insert(windows.CountUntil(startMs), (startMs, value));
 
         public void RemoveBefore(long startMs)
         {

@@ -49,7 +49,8 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
     }
 
     /// <summary>Adds the written windows that begin between two times, both included, to a list.</summary>
-    public static void ReadWindows(ReadOnlySpan<byte> bytes, long fromMs, long toMs, List<(long StartMs, byte[] Value)> windows)
+    public static void ReadWindows(
+        ReadOnlySpan<byte> bytes, long fromMs, long toMs, List<(long StartMs, byte[] Value)> windows)
     {
         while (bytes.Length > 0)
         {
@@ -71,7 +72,9 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
         _serializedBytes += bytes.Length;
     }
 
-    /// <summary>Removes the windows before a time once they are half of the page, since a removal shifts all others.</summary>
+    /// <summary>
+    /// Removes the windows before a time once they are half of the page, since a removal shifts all others.
+    /// </summary>
     public void Trim(long firstMs)
     {
         if (Windows.Count == 0 || Windows[(Windows.Count - 1) / 2].StartMs >= firstMs)

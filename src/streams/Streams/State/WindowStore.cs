@@ -11,7 +11,9 @@ internal sealed class WindowStore<TKey, TValue>(
 {
     private const int TimeBytes = HeadroomBytes.Headroom;
 
-    /// <summary>The suffix of a changelog key: the window's beginning, and a number that is 0 where a window has one value.</summary>
+    /// <summary>
+    /// The suffix of a changelog key: the window's beginning, and a number that is 0 where a window has one value.
+    /// </summary>
     private const int KeySuffixBytes = sizeof(long) + sizeof(int);
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
@@ -55,7 +57,10 @@ internal sealed class WindowStore<TKey, TValue>(
 
     /// <summary>All values of windows that begin between two times, both included.</summary>
     public IEnumerable<(Windowed<TKey> Key, Stamped<TValue> Value)> FetchAll(long fromMs, long toMs) =>
-        Entries.FetchAll(fromMs, toMs).Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), CreateWindow(entry.StartMs)), DecodeEntry(entry.Value)));
+        Entries.FetchAll(fromMs, toMs)
+            .Select(
+                entry =>
+                    (new Windowed<TKey>(_keys.Read(entry.Key), CreateWindow(entry.StartMs)), DecodeEntry(entry.Value)));
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
@@ -76,19 +81,23 @@ internal sealed class WindowStore<TKey, TValue>(
         RestoreEntry(key, value);
     }
 
-    bool IReadOnlyWindowStore<TKey, TValue>.TryGet(TKey key, DateTimeOffset start, [MaybeNullWhen(false)] out TValue value)
+    bool IReadOnlyWindowStore<TKey, TValue>.TryGet(
+        TKey key, DateTimeOffset start, [MaybeNullWhen(false)] out TValue value)
     {
         var found = Get(key, start.ToUnixTimeMilliseconds());
         value = found.Value;
         return found.Has;
     }
 
-    IEnumerable<KeyValuePair<DateTimeOffset, TValue>> IReadOnlyWindowStore<TKey, TValue>.Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
+    IEnumerable<KeyValuePair<DateTimeOffset, TValue>> IReadOnlyWindowStore<TKey, TValue>.Fetch(
+        TKey key, DateTimeOffset from, DateTimeOffset to) =>
         Fetch(key, from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds())
             .Select(entry => KeyValuePair.Create(CreateWindow(entry.StartMs).Start, entry.Value.Value));
 
-    IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> IReadOnlyWindowStore<TKey, TValue>.FetchAll(DateTimeOffset from, DateTimeOffset to) =>
-        FetchAll(from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds()).Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Value));
+    IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> IReadOnlyWindowStore<TKey, TValue>.FetchAll(
+        DateTimeOffset from, DateTimeOffset to) =>
+        FetchAll(from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds())
+            .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Value));
 
     private static byte[] PrependTimestamp(ReadOnlySpan<byte> value, long timestampMs)
     {

@@ -33,7 +33,9 @@ internal sealed class GlobalTableDefinition(string name, Func<Node> create) : No
 /// <summary>The names of internal topics begin with the application's id, which a topology does not know yet.</summary>
 internal sealed class TopicNames(string applicationId, IReadOnlySet<string> internalTopics)
 {
-    /// <summary>Matches the application's internal topics, including those of earlier versions of its topology.</summary>
+    /// <summary>
+    /// Matches the application's internal topics, including those of earlier versions of its topology.
+    /// </summary>
     private readonly Regex _internalTopicPattern = new(
         $@"^{Regex.Escape(applicationId)}-.*-(?:changelog|repartition|(?:subscription-registration|subscription-response|SUBSCRIPTION-REGISTRATION-\d+|SUBSCRIPTION-RESPONSE-\d+)-topic)$");
 
@@ -42,19 +44,26 @@ internal sealed class TopicNames(string applicationId, IReadOnlySet<string> inte
     public string GetChangelogTopic(string store) => $"{applicationId}-{store}-changelog";
 
     /// <summary>
-    /// Whether a pattern source reads a topic. It never reads internal topics, because their records would come back as input in an endless loop.
+    /// Whether a pattern source reads a topic. It never reads internal topics, because their records would come back as
+    /// input in an endless loop.
     /// </summary>
     public bool Matches(Regex pattern, string topic) => pattern.IsMatch(topic) && !_internalTopicPattern.IsMatch(topic);
 
-    /// <summary>A regular expression that is equivalent to <see cref="Matches"/>, for use inside a longer pattern.</summary>
+    /// <summary>
+    /// A regular expression that is equivalent to <see cref="Matches"/>, for use inside a longer pattern.
+    /// </summary>
     public string ToEmbeddedPattern(Regex pattern)
     {
         (RegexOptions Option, char Letter)[] letters =
         [
-            (RegexOptions.IgnoreCase, 'i'), (RegexOptions.Multiline, 'm'), (RegexOptions.ExplicitCapture, 'n'), (RegexOptions.Singleline, 's'),
+            (RegexOptions.IgnoreCase, 'i'),
+            (RegexOptions.Multiline, 'm'),
+            (RegexOptions.ExplicitCapture, 'n'),
+            (RegexOptions.Singleline, 's'),
             (RegexOptions.IgnorePatternWhitespace, 'x'),
         ];
-        var options = string.Concat(letters.Where(letter => pattern.Options.HasFlag(letter.Option)).Select(letter => letter.Letter));
+        var options = string.Concat(
+            letters.Where(letter => pattern.Options.HasFlag(letter.Option)).Select(letter => letter.Letter));
         // With IgnorePatternWhitespace, the pattern may end in a comment, which only a line break ends.
         var end = pattern.Options.HasFlag(RegexOptions.IgnorePatternWhitespace) ? "\n" : "";
         return $"(?!{_internalTopicPattern})^.*?(?{options}:{pattern}{end})";
@@ -83,7 +92,8 @@ internal sealed class SinkDefinition<TKey, TValue>(
     }
 }
 
-internal abstract class SourceDefinition(string name, IReadOnlyList<string> topics, Regex? pattern) : NodeDefinition(name)
+internal abstract class SourceDefinition(string name, IReadOnlyList<string> topics, Regex? pattern)
+    : NodeDefinition(name)
 {
     /// <summary>Empty if there is a pattern.</summary>
     public IReadOnlyList<string> Topics => topics;
@@ -106,7 +116,8 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
     /// <summary>Whether a function gives records their times, in place of their timestamps.</summary>
     public abstract bool ExtractsTimes { get; }
 
-    public abstract PartitionQueue CreateQueue(Node node, TopicPartition partition, TaskContext context, ErrorHandling errors);
+    public abstract PartitionQueue CreateQueue(
+        Node node, TopicPartition partition, TaskContext context, ErrorHandling errors);
 }
 
 internal sealed class SourceDefinition<TKey, TValue>(
@@ -116,7 +127,8 @@ internal sealed class SourceDefinition<TKey, TValue>(
     /// <summary>Whether another source would give the same records.</summary>
     public bool IsEquivalentTo(SourceDefinition<TKey, TValue> other)
     {
-        var hasSamePattern = Pattern?.ToString() == other.Pattern?.ToString() && Pattern?.Options == other.Pattern?.Options;
+        var hasSamePattern = Pattern?.ToString() == other.Pattern?.ToString()
+            && Pattern?.Options == other.Pattern?.Options;
         if (!hasSamePattern || !Topics.ToHashSet().SetEquals(other.Topics))
         {
             return false;
@@ -140,6 +152,8 @@ internal sealed class SourceDefinition<TKey, TValue>(
 
     public override Node Create(TopicNames names) => new PassThrough<TKey, TValue>();
 
-    public override PartitionQueue CreateQueue(Node node, TopicPartition partition, TaskContext context, ErrorHandling errors) =>
-        new PartitionQueue<TKey, TValue>((Receiver<TKey, TValue>)node, partition, keys, values, timestamps, context, errors);
+    public override PartitionQueue CreateQueue(
+        Node node, TopicPartition partition, TaskContext context, ErrorHandling errors) =>
+        new PartitionQueue<TKey, TValue>(
+            (Receiver<TKey, TValue>)node, partition, keys, values, timestamps, context, errors);
 }

@@ -1,6 +1,8 @@
 namespace Milena.Streams;
 
-/// <summary>Steps that are connected by records or state, so that one task runs them. Only topics connect subtopologies.</summary>
+/// <summary>
+/// Steps that are connected by records or state, so that one task runs them. Only topics connect subtopologies.
+/// </summary>
 /// <param name="IsGlobal">Whether the subtopology fills global tables.</param>
 internal sealed record Subtopology(int Id, IReadOnlyList<NodeDefinition> Nodes, bool IsGlobal)
 {
@@ -41,7 +43,8 @@ internal sealed record Subtopology(int Id, IReadOnlyList<NodeDefinition> Nodes, 
             }
 
             var isGlobal = nodes.Exists(node => node is GlobalTableDefinition);
-            subtopologies.Add(new Subtopology(subtopologies.Count, [.. topology.Nodes.Where(nodes.Contains)], isGlobal));
+            subtopologies.Add(
+                new Subtopology(subtopologies.Count, [.. topology.Nodes.Where(nodes.Contains)], isGlobal));
         }
 
         return subtopologies;

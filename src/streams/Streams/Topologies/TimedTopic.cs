@@ -1,20 +1,25 @@
 namespace Milena.Streams;
 
 /// <summary>A topic upstream of a window or join, which several tasks write at different speeds.</summary>
-/// <remarks>The records of an internal topic identify the task that wrote them. Those of other applications do not.</remarks>
+/// <remarks>
+/// The records of an internal topic identify the task that wrote them. Those of other applications do not.
+/// </remarks>
 /// <param name="Number">Tells it apart from the others of its topology.</param>
 /// <param name="Name">Without the application's id.</param>
 /// <param name="Sink">Null if other applications write it.</param>
 /// <param name="Feeds">The sources whose records reach it.</param>
 internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink, IReadOnlyList<SourceDefinition> Feeds)
 {
-    /// <param name="external">The topics whose writers are other applications, and are waited for; null for none.</param>
+    /// <param name="external">
+    /// The topics whose writers are other applications, and are waited for; null for none.
+    /// </param>
     public static IReadOnlyList<TimedTopic> FindAll(Topology topology, IEnumerable<string>? external = null)
     {
         var internalSinks = topology.Nodes.OfType<SinkDefinition>()
             .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic))
             .ToList();
-        var timeDrivenSteps = topology.Nodes.Where(node => node.Stores.Any(store => topology.Stores[store].FollowsTime));
+        var timeDrivenSteps = topology.Nodes.Where(
+            node => node.Stores.Any(store => topology.Stores[store].FollowsTime));
         var upstreamSteps = FindReachable(timeDrivenSteps, GetPredecessors);
 
         // Stored records have the numbers of internal topics, so these come first.
@@ -49,7 +54,8 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink,
 
     public bool IsFedBy(TimedTopic other) => Feeds.Any(source => source.Topics.Contains(other.Name));
 
-    private static HashSet<NodeDefinition> FindReachable(IEnumerable<NodeDefinition> roots, Func<NodeDefinition, IEnumerable<NodeDefinition>> getNeighbours)
+    private static HashSet<NodeDefinition> FindReachable(
+        IEnumerable<NodeDefinition> roots, Func<NodeDefinition, IEnumerable<NodeDefinition>> getNeighbours)
     {
         var reached = new HashSet<NodeDefinition>();
         var waiting = new Stack<NodeDefinition>(roots);

@@ -13,12 +13,17 @@ public sealed partial class Topology
     /// <returns>This topology.</returns>
     /// <exception cref="StreamsException">The name is taken.</exception>
     public Topology AddSource<TKey, TValue>(
-        string name, string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
+        string name,
+        string topic,
+        ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null,
+        TimestampExtractor<TKey, TValue>? timestamps = null,
         OffsetReset? offsetReset = null) =>
         AddSource(name, [topic], keys, values, timestamps, offsetReset);
 
     /// <summary>Adds a source of the records of several topics.</summary>
-    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)"
+    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey,
+    /// TValue}, OffsetReset?)"
     ///     path="/*[not(self::summary)]"/>
     public Topology AddSource<TKey, TValue>(
         string name, IReadOnlyList<string> topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
@@ -33,10 +38,15 @@ public sealed partial class Topology
     }
 
     /// <summary>Adds a source of the records of all topics whose names match, including topics created later.</summary>
-    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey, TValue}, OffsetReset?)"
+    /// <inheritdoc cref="AddSource{TKey, TValue}(string, string, ISerde{TKey}, ISerde{TValue}, TimestampExtractor{TKey,
+    /// TValue}, OffsetReset?)"
     ///     path="/*[not(self::summary)]"/>
     public Topology AddSource<TKey, TValue>(
-        string name, Regex topics, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, TimestampExtractor<TKey, TValue>? timestamps = null,
+        string name,
+        Regex topics,
+        ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null,
+        TimestampExtractor<TKey, TValue>? timestamps = null,
         OffsetReset? offsetReset = null) =>
         AddSource(name, [], topics, keys, values, timestamps, offsetReset);
 
@@ -44,7 +54,9 @@ public sealed partial class Topology
     /// <param name="create">Creates one processor for each task.</param>
     /// <param name="parents">The names of sources and processors that give their records to it.</param>
     /// <returns>This topology.</returns>
-    /// <exception cref="StreamsException">The name is taken, there is no such parent, or it gives records of other types.</exception>
+    /// <exception cref="StreamsException">
+    /// The name is taken, there is no such parent, or it gives records of other types.
+    /// </exception>
     public Topology AddProcessor<TKeyIn, TValueIn, TKeyOut, TValueOut>(
         string name, Func<Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>> create, params string[] parents)
     {
@@ -58,7 +70,11 @@ public sealed partial class Topology
     /// <param name="parents">The names of sources and processors that give their records to it.</param>
     /// <inheritdoc cref="AddProcessor{TKeyIn, TValueIn, TKeyOut, TValueOut}" path="/*[self::returns or self::exception]"/>
     public Topology AddSink<TKey, TValue>(
-        string name, string topic, IReadOnlyList<string> parents, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
+        string name,
+        string topic,
+        IReadOnlyList<string> parents,
+        ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null,
         StreamPartitioner<TKey, TValue>? partitioner = null)
     {
         keys ??= SerdeSource.Default.For<TKey>();
@@ -72,8 +88,12 @@ public sealed partial class Topology
     /// <param name="parents">The names of sources and processors that give their records to it.</param>
     /// <inheritdoc cref="AddProcessor{TKeyIn, TValueIn, TKeyOut, TValueOut}" path="/*[self::returns or self::exception]"/>
     public Topology AddSink<TKey, TValue>(
-        string name, Func<Record<TKey, TValue>, string> topicOf, IReadOnlyList<string> parents, ISerde<TKey>? keys = null,
-        ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null)
+        string name,
+        Func<Record<TKey, TValue>, string> topicOf,
+        IReadOnlyList<string> parents,
+        ISerde<TKey>? keys = null,
+        ISerde<TValue>? values = null,
+        StreamPartitioner<TKey, TValue>? partitioner = null)
     {
         keys ??= SerdeSource.Default.For<TKey>();
         values ??= SerdeSource.Default.For<TValue>();
@@ -88,8 +108,11 @@ public sealed partial class Topology
     /// <exception cref="StreamsException">The name is taken, or there is no such processor.</exception>
     public Topology AddStateStore<TKey, TValue>(Materialized<TKey, TValue> store, params string[] processors)
     {
-        var name = store.Name ?? throw new ArgumentException("A store that processors use needs a name.", nameof(store));
-        AddStore(Milena.Streams.Stores.DefineKeyValueStore(name, SerdeSource.Default.For<TKey>(), SerdeSource.Default.For<TValue>(), store),
+        var name = store.Name
+            ?? throw new ArgumentException("A store that processors use needs a name.", nameof(store));
+        AddStore(
+            Milena.Streams.Stores.DefineKeyValueStore(
+                name, SerdeSource.Default.For<TKey>(), SerdeSource.Default.For<TValue>(), store),
             processors.Select(GetNode).ToList());
         return this;
     }
@@ -109,7 +132,10 @@ public sealed partial class Topology
     {
         keys ??= SerdeSource.Default.For<TKey>();
         values ??= SerdeSource.Default.For<TValue>();
-        Add(new SourceDefinition<TKey, TValue>(name, topics, pattern, keys, values, timestamps) { OffsetReset = offsetReset });
+        Add(new SourceDefinition<TKey, TValue>(name, topics, pattern, keys, values, timestamps)
+        {
+            OffsetReset = offsetReset,
+        });
         _outputTypes[name] = (typeof(TKey), typeof(TValue));
         return this;
     }
@@ -118,7 +144,8 @@ public sealed partial class Topology
     {
         if (parents.Count == 0)
         {
-            throw new StreamsException($"The step {name} has no parent, and would get no records. Name the steps that come before it.");
+            throw new StreamsException(
+                $"The step {name} has no parent, and would get no records. Name the steps that come before it.");
         }
 
         foreach (var parent in parents)
@@ -135,5 +162,6 @@ public sealed partial class Topology
     }
 
     private NodeDefinition GetNode(string name) =>
-        _nodes.GetValueOrDefault(name) ?? throw new StreamsException($"There is no step '{name}'. Add it before those that name it.");
+        _nodes.GetValueOrDefault(name)
+        ?? throw new StreamsException($"There is no step '{name}'. Add it before those that name it.");
 }

@@ -1,6 +1,8 @@
 namespace Milena.Streams;
 
-/// <summary>What an application does with its records: sources, steps, sinks, and the state stores that steps use.</summary>
+/// <summary>
+/// What an application does with its records: sources, steps, sinks, and the state stores that steps use.
+/// </summary>
 /// <remarks><see cref="StreamsBuilder"/> makes one of its operators. The methods here add processors by hand.</remarks>
 public sealed partial class Topology
 {
@@ -66,7 +68,8 @@ public sealed partial class Topology
     {
         if (!_stores.TryAdd(store.Name, store))
         {
-            throw new StreamsException($"There are two state stores with the name {store.Name}. Each needs one of its own.");
+            throw new StreamsException(
+                $"There are two state stores with the name {store.Name}. Each needs one of its own.");
         }
 
         Connect(users, [store.Name]);

@@ -21,7 +21,8 @@ internal static class TopologyDescription
                 CountInAncestors(node, sizes);
             }
 
-            foreach (var node in subtopology.Nodes.OrderByDescending(node => sizes[node]).ThenBy(node => node.Name, StringComparer.Ordinal))
+            foreach (var node in subtopology.Nodes.OrderByDescending(node => sizes[node])
+                .ThenBy(node => node.Name, StringComparer.Ordinal))
             {
                 AppendNode(text, node);
             }
@@ -55,7 +56,9 @@ internal static class TopologyDescription
         text.Append("    ").Append(heading).Append('\n');
         if (node is not SinkDefinition)
         {
-            text.Append("      --> ").Append(JoinNames(node.Children.OrderBy(child => child.Name, StringComparer.Ordinal))).Append('\n');
+            text.Append("      --> ")
+                .Append(JoinNames(node.Children.OrderBy(child => child.Name, StringComparer.Ordinal)))
+                .Append('\n');
         }
 
         if (node is not SourceDefinition)
@@ -64,12 +67,15 @@ internal static class TopologyDescription
         }
     }
 
-    /// <summary>Sorts stores in the iteration order of a Java set of strings: by the low bits of their hashes.</summary>
+    /// <summary>
+    /// Sorts stores in the iteration order of a Java set of strings: by the low bits of their hashes.
+    /// </summary>
     private static IEnumerable<string> SortLikeJavaHashSet(IReadOnlyCollection<string> names)
     {
         const int MinBuckets = 16;
         const float LoadFactor = 0.75f;
-        var bucketCount = BitOperations.RoundUpToPowerOf2((uint)Math.Max(MinBuckets, (int)(names.Count / LoadFactor) + 1));
+        var bucketCount = BitOperations.RoundUpToPowerOf2(
+            (uint)Math.Max(MinBuckets, (int)(names.Count / LoadFactor) + 1));
         return names.OrderBy(name =>
         {
             var hash = name.Aggregate(0u, static (sum, character) => (31 * sum) + character);

@@ -14,10 +14,14 @@ public sealed record JoinWindows
         Grace = grace;
     }
 
-    /// <summary>How much earlier than a record of this stream its partner may be. A negative value requires a later partner.</summary>
+    /// <summary>
+    /// How much earlier than a record of this stream its partner may be. A negative value requires a later partner.
+    /// </summary>
     public TimeSpan Before { get; }
 
-    /// <summary>How much later than a record of this stream its partner may be. A negative value requires an earlier partner.</summary>
+    /// <summary>
+    /// How much later than a record of this stream its partner may be. A negative value requires an earlier partner.
+    /// </summary>
     public TimeSpan After { get; }
 
     /// <summary>How long after its window has ended a record still finds late partners.</summary>
@@ -43,7 +47,8 @@ public sealed record JoinWindows
     public static JoinWindows Of(TimeSpan before, TimeSpan after, TimeSpan grace) => new(before, after, grace);
 
     /// <summary>
-    /// Makes left and outer joins emit an unmatched record at once instead of when its window closes, like older versions of Kafka Streams.
+    /// Makes left and outer joins emit an unmatched record at once instead of when its window closes, like older
+    /// versions of Kafka Streams.
     /// </summary>
     public JoinWindows EmitEagerly() => this with { EmitsEagerly = true };
 

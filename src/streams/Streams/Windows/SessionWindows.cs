@@ -1,6 +1,9 @@
 namespace Milena.Streams;
 
-/// <summary>A window for each session: records of a key that follow each other closely. Both its beginning and its end are part of it.</summary>
+/// <summary>
+/// A window for each session: records of a key that follow each other closely. Both its beginning and its end are part
+/// of it.
+/// </summary>
 public sealed record SessionWindows
 {
     /// <summary>Describes sessions.</summary>

@@ -1,7 +1,8 @@
 namespace Milena.Streams;
 
 /// <summary>
-/// A window for each different set of records whose times differ by at most so much. Both its beginning and its end are part of it.
+/// A window for each different set of records whose times differ by at most so much. Both its beginning and its end are
+/// part of it.
 /// </summary>
 public sealed record SlidingWindows : Windows
 {
@@ -21,7 +22,10 @@ public sealed record SlidingWindows : Windows
 
     internal override TimeSpan Length => TimeDifference;
 
-    /// <summary>Twice the time difference, because a late record's windows are built from windows that start up to that long before it.</summary>
+    /// <summary>
+    /// Twice the time difference, because a late record's windows are built from windows that start up to that long
+    /// before it.
+    /// </summary>
     internal override TimeSpan MinRetention
     {
         get
@@ -32,5 +36,6 @@ public sealed record SlidingWindows : Windows
     }
 
     internal override Node CreateStep<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation) =>
-        new SlidingAggregate<TKey, TValue, TResult>(aggregation, Milliseconds.Of(TimeDifference), Milliseconds.Of(Grace));
+        new SlidingAggregate<TKey, TValue, TResult>(
+            aggregation, Milliseconds.Of(TimeDifference), Milliseconds.Of(Grace));
 }

@@ -32,7 +32,8 @@ public sealed record Suppressed
     }
 
     /// <summary>
-    /// Emits a key's update when this much stream time has passed since its first buffered update. Stream time advances only when records arrive.
+    /// Emits a key's update when this much stream time has passed since its first buffered update. Stream time advances
+    /// only when records arrive.
     /// </summary>
     public static Suppressed UntilTimeLimit(TimeSpan limit, BufferConfig? buffer = null)
     {
@@ -51,11 +52,14 @@ public sealed record BufferConfig
     public long? MaxBytes { get; init; }
 
     /// <summary>
-    /// Null for <see cref="BufferFullStrategy.EmitEarly"/> with a time limit, and <see cref="BufferFullStrategy.ShutDown"/> for windows.
+    /// Null for <see cref="BufferFullStrategy.EmitEarly"/> with a time limit, and
+    /// <see cref="BufferFullStrategy.ShutDown"/> for windows.
     /// </summary>
     public BufferFullStrategy? WhenFull { get; init; }
 
-    /// <summary>Whether the buffer has a changelog topic. Without one, a task that moves loses the buffered updates.</summary>
+    /// <summary>
+    /// Whether the buffer has a changelog topic. Without one, a task that moves loses the buffered updates.
+    /// </summary>
     public bool IsLogged { get; init; } = true;
 
     /// <summary>Settings of the changelog topic, such as <c>min.insync.replicas</c>.</summary>

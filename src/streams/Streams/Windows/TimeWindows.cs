@@ -28,14 +28,18 @@ public sealed record TimeWindows : Windows
     public static TimeWindows Tumbling(TimeSpan size, TimeSpan grace = default) => new(size, size, grace);
 
     /// <summary>Windows that overlap.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The advance is below 1 ms or above the size, or the grace is negative.</exception>
-    public static TimeWindows Hopping(TimeSpan size, TimeSpan advance, TimeSpan grace = default) => new(size, advance, grace);
+    /// <exception cref="ArgumentOutOfRangeException">
+    /// The advance is below 1 ms or above the size, or the grace is negative.
+    /// </exception>
+    public static TimeWindows Hopping(TimeSpan size, TimeSpan advance, TimeSpan grace = default) =>
+        new(size, advance, grace);
 
     internal override Node CreateStep<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation)
     {
         var size = Milliseconds.Of(Size);
         var advance = Milliseconds.Of(Advance);
-        return new WindowAggregate<TKey, TValue, TResult>(aggregation, size, Milliseconds.Of(Grace), advance, GetFirstStartMs);
+        return new WindowAggregate<TKey, TValue, TResult>(
+            aggregation, size, Milliseconds.Of(Grace), advance, GetFirstStartMs);
 
         // No window begins before 1970.
         long GetFirstStartMs(long timeMs) => Math.Max(0, timeMs - size + advance) / advance * advance;

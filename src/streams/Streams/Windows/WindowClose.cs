@@ -4,9 +4,11 @@ namespace Milena.Streams;
 internal static class WindowClose
 {
     /// <returns>How long after their end the windows close; null if a path to the step has no windows.</returns>
-    public static TimeSpan? FindCloseDelay(Topology topology, NodeDefinition node) => FindCloseDelay(topology, node, []);
+    public static TimeSpan? FindCloseDelay(Topology topology, NodeDefinition node) =>
+        FindCloseDelay(topology, node, []);
 
-    private static TimeSpan? FindCloseDelay(Topology topology, NodeDefinition node, Dictionary<NodeDefinition, TimeSpan?> cache)
+    private static TimeSpan? FindCloseDelay(
+        Topology topology, NodeDefinition node, Dictionary<NodeDefinition, TimeSpan?> cache)
     {
         if (cache.TryGetValue(node, out var cached))
         {
@@ -17,7 +19,9 @@ internal static class WindowClose
         var delay = node.Stores.Max(store => topology.Stores[store].ClosesAfter);
         if (delay is null)
         {
-            var parentDelays = GetPredecessors(topology, node).Select(parent => FindCloseDelay(topology, parent, cache)).ToList();
+            var parentDelays = GetPredecessors(topology, node)
+                .Select(parent => FindCloseDelay(topology, parent, cache))
+                .ToList();
             delay = parentDelays.Contains(null) ? null : parentDelays.Max();
         }
 
@@ -25,7 +29,9 @@ internal static class WindowClose
         return delay;
     }
 
-    /// <summary>The parents of a step. For the source of an internal topic, these are the sinks that write to that topic.</summary>
+    /// <summary>
+    /// The parents of a step. For the source of an internal topic, these are the sinks that write to that topic.
+    /// </summary>
     private static IEnumerable<NodeDefinition> GetPredecessors(Topology topology, NodeDefinition node)
     {
         if (node is not SourceDefinition source)
@@ -34,6 +40,9 @@ internal static class WindowClose
         }
 
         return topology.Nodes.OfType<SinkDefinition>()
-            .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic) && source.Topics.Contains(topic));
+            .Where(
+                sink => sink.Topic is { } topic
+                    && topology.InternalTopics.ContainsKey(topic)
+                    && source.Topics.Contains(topic));
     }
 }

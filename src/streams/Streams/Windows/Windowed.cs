@@ -59,9 +59,14 @@ internal interface IWindowedKeys<in TKey>
     void WriteKey(TKey value, IBufferWriter<byte> destination);
 }
 
-/// <summary>Writes a key and the beginning of its window, as Kafka Streams does. The end follows from the size of the windows.</summary>
-/// <param name="size">The time difference for sliding windows; <see cref="TimeSpan.MaxValue"/> for unlimited ones.</param>
-public sealed class TimeWindowedSerde<TKey>(ISerde<TKey> keys, TimeSpan size) : ISerde<Windowed<TKey>>, IWindowedKeys<Windowed<TKey>>
+/// <summary>
+/// Writes a key and the beginning of its window, as Kafka Streams does. The end follows from the size of the windows.
+/// </summary>
+/// <param name="size">
+/// The time difference for sliding windows; <see cref="TimeSpan.MaxValue"/> for unlimited ones.
+/// </param>
+public sealed class TimeWindowedSerde<TKey>(ISerde<TKey> keys, TimeSpan size)
+    : ISerde<Windowed<TKey>>, IWindowedKeys<Windowed<TKey>>
 {
     private readonly SerdeBytes<TKey> _keys = new(keys, "", isKey: true);
 
@@ -73,7 +78,8 @@ public sealed class TimeWindowedSerde<TKey>(ISerde<TKey> keys, TimeSpan size) : 
         destination.Advance(sizeof(long));
     }
 
-    void IWindowedKeys<Windowed<TKey>>.WriteKey(Windowed<TKey> value, IBufferWriter<byte> destination) => _keys.WriteTo(value.Key, destination);
+    void IWindowedKeys<Windowed<TKey>>.WriteKey(Windowed<TKey> value, IBufferWriter<byte> destination) =>
+        _keys.WriteTo(value.Key, destination);
 
     /// <summary>Reads a key and its window.</summary>
     /// <exception cref="FormatException">The bytes are too few to hold a window.</exception>
@@ -81,16 +87,19 @@ public sealed class TimeWindowedSerde<TKey>(ISerde<TKey> keys, TimeSpan size) : 
     {
         if (bytes.Length < sizeof(long))
         {
-            throw new FormatException($"A key with a window has at least {sizeof(long)} bytes, and this one has {bytes.Length}.");
+            throw new FormatException(
+                $"A key with a window has at least {sizeof(long)} bytes, and this one has {bytes.Length}.");
         }
 
         var start = BinaryPrimitives.ReadInt64BigEndian(bytes[^sizeof(long)..]);
-        return new Windowed<TKey>(_keys.Read(bytes[..^sizeof(long)]), new Window(start, Milliseconds.Add(start, Milliseconds.Of(size))));
+        return new Windowed<TKey>(
+            _keys.Read(bytes[..^sizeof(long)]), new Window(start, Milliseconds.Add(start, Milliseconds.Of(size))));
     }
 }
 
 /// <summary>Writes a key with the end and the beginning of its session, as Kafka Streams does.</summary>
-public sealed class SessionWindowedSerde<TKey>(ISerde<TKey> keys) : ISerde<Windowed<TKey>>, IWindowedKeys<Windowed<TKey>>
+public sealed class SessionWindowedSerde<TKey>(ISerde<TKey> keys)
+    : ISerde<Windowed<TKey>>, IWindowedKeys<Windowed<TKey>>
 {
     private const int WindowBytes = 2 * sizeof(long);
 
@@ -106,7 +115,8 @@ public sealed class SessionWindowedSerde<TKey>(ISerde<TKey> keys) : ISerde<Windo
         destination.Advance(WindowBytes);
     }
 
-    void IWindowedKeys<Windowed<TKey>>.WriteKey(Windowed<TKey> value, IBufferWriter<byte> destination) => _keys.WriteTo(value.Key, destination);
+    void IWindowedKeys<Windowed<TKey>>.WriteKey(Windowed<TKey> value, IBufferWriter<byte> destination) =>
+        _keys.WriteTo(value.Key, destination);
 
     /// <summary>Reads a key and its window.</summary>
     /// <exception cref="FormatException">The bytes are too few to hold a window.</exception>
@@ -114,7 +124,8 @@ public sealed class SessionWindowedSerde<TKey>(ISerde<TKey> keys) : ISerde<Windo
     {
         if (bytes.Length < WindowBytes)
         {
-            throw new FormatException($"A key with a session has at least {WindowBytes} bytes, and this one has {bytes.Length}.");
+            throw new FormatException(
+                $"A key with a session has at least {WindowBytes} bytes, and this one has {bytes.Length}.");
         }
 
         var window = bytes[^WindowBytes..];

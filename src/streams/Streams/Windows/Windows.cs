@@ -1,7 +1,8 @@
 namespace Milena.Streams;
 
 /// <summary>
-/// How the records of a stream are divided by their times. Sessions, which follow from the records themselves, are <see cref="SessionWindows"/>.
+/// How the records of a stream are divided by their times. Sessions, which follow from the records themselves, are
+/// <see cref="SessionWindows"/>.
 /// </summary>
 public abstract record Windows
 {
@@ -27,7 +28,8 @@ public abstract record Windows
 internal static class Milliseconds
 {
     /// <summary><see cref="TimeSpan.MaxValue"/> stands for ever.</summary>
-    public static long Of(TimeSpan time) => time == TimeSpan.MaxValue ? long.MaxValue : time.Ticks / TimeSpan.TicksPerMillisecond;
+    public static long Of(TimeSpan time) =>
+        time == TimeSpan.MaxValue ? long.MaxValue : time.Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <param name="more">Not negative.</param>
     public static long Add(long time, long more) => time > long.MaxValue - more ? long.MaxValue : time + more;
