@@ -5,7 +5,9 @@ using Milena.Model;
 
 namespace Milena.Data.Modules;
 
-/// <summary>Connect and SQL share their work through consumer groups. Without a coordinator, a dead node's work stays RUNNING.</summary>
+/// <summary>
+/// Connect and SQL share their work through consumer groups. Without a coordinator, a dead node's work stays RUNNING.
+/// </summary>
 public static class GroupCoordination
 {
     /// <summary>Says in a sentence why the members of a group cannot be confirmed. It sends no request.</summary>

@@ -7,7 +7,8 @@ namespace Milena.Data.Modules;
 /// <summary>Validates records for the broker against this node's copy of the schema registry.</summary>
 internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
 {
-    public string? FindProblem(SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
+    public string? FindProblem(
+        SchemaRequirement demand, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, out bool mayPassLater)
     {
         mayPassLater = false;
         var part = demand.OfKeys ? "key" : "value";
@@ -61,14 +62,17 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
     }
 
     /// <summary>Null where it depends on the schema's name, and the schema is not known.</summary>
-    private static string? FindRequiredSubject(SchemaRequirement requirement, LocalRegistry registry, SchemaFrame frame) => requirement.Strategy switch
-    {
-        SubjectStrategy.TopicNameStrategy => requirement.OfKeys ? $"{requirement.Topic}-key" : $"{requirement.Topic}-value",
-        SubjectStrategy.RecordNameStrategy => registry.Peek(frame)?.Schema.Name,
-        _ => registry.Peek(frame)?.Schema.Name is { } name ? $"{requirement.Topic}-{name}" : null,
-    };
+    private static string? FindRequiredSubject(
+        SchemaRequirement requirement, LocalRegistry registry, SchemaFrame frame) => requirement.Strategy switch
+        {
+            SubjectStrategy.TopicNameStrategy =>
+                requirement.OfKeys ? $"{requirement.Topic}-key" : $"{requirement.Topic}-value",
+            SubjectStrategy.RecordNameStrategy => registry.Peek(frame)?.Schema.Name,
+            _ => registry.Peek(frame)?.Schema.Name is { } name ? $"{requirement.Topic}-{name}" : null,
+        };
 
-    private static bool IsValidForSchema(ParsedSchema schema, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, bool isInHeader)
+    private static bool IsValidForSchema(
+        ParsedSchema schema, ReadOnlySpan<byte> header, ReadOnlySpan<byte> data, bool isInHeader)
     {
         var framedBytes = isInHeader ? header : data;
         if (!SchemaFrame.TryRead(framedBytes, schema.Format, out var frame, out var frameLength))

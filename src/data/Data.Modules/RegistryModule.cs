@@ -5,7 +5,8 @@ namespace Milena.Data.Modules;
 /// <summary>The role <c>registry</c>. It needs <see cref="SchemasModule"/>.</summary>
 public sealed class RegistryModule : NodeModule
 {
-    public static ServicePort Port { get; } = new("registry", "schema registry", 8081, "the schema registry is served over HTTP");
+    public static ServicePort Port { get; } =
+        new("registry", "schema registry", 8081, "the schema registry is served over HTTP");
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 

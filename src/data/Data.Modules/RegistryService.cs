@@ -5,19 +5,24 @@ using Milena.SchemaRegistry;
 namespace Milena.Data.Modules;
 
 /// <summary>Serves the schema registry over HTTP.</summary>
-internal sealed class RegistryService(NodeContext node, SchemasService schemas) : OnDemandService(node, RegistryModule.Port)
+internal sealed class RegistryService(NodeContext node, SchemasService schemas)
+    : OnDemandService(node, RegistryModule.Port)
 {
     public override string Name => "schema-registry";
 
     public override IEnumerable<string> Routes => Server?.Routes ?? [];
 
-    /// <summary>The topic is read early, so that metrics count its schemas and the first request need not wait.</summary>
+    /// <summary>
+    /// The topic is read early, so that metrics count its schemas and the first request need not wait.
+    /// </summary>
     public override string? WorkTopic => RegistryOptions.DefaultTopic;
 
     /// <summary>Null until it is loaded, and where it is switched off.</summary>
     public RegistryServer? Server { get; private set; }
 
-    /// <summary>Does not wait until the registry has read its topic, which another node may lead: requests do.</summary>
+    /// <summary>
+    /// Does not wait until the registry has read its topic, which another node may lead: requests do.
+    /// </summary>
     protected override async Task StartServerAsync(IPEndPoint listen) =>
         Server = await RegistryServer.StartAsync(listen, schemas.Open(), Node.Logs, Node.Http.Security);
 

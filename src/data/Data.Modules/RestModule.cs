@@ -6,7 +6,10 @@ namespace Milena.Data.Modules;
 /// <summary>The role <c>rest</c>. It needs <see cref="SchemasModule"/>.</summary>
 public sealed class RestModule : NodeModule
 {
-    public static ServicePort Port { get; } = new("rest", "REST proxy", 8082, "the REST proxy is served over HTTP") { Rights = PortRights.User };
+    public static ServicePort Port { get; } = new("rest", "REST proxy", 8082, "the REST proxy is served over HTTP")
+    {
+        Rights = PortRights.User,
+    };
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 

@@ -6,7 +6,8 @@ using Milena.RestProxy;
 namespace Milena.Data.Modules;
 
 /// <summary>Serves the cluster over HTTP, through clients of this node.</summary>
-internal sealed class RestService(NodeContext node, RestSettings settings, SchemasService schemas) : OnDemandService(node, RestModule.Port)
+internal sealed class RestService(NodeContext node, RestSettings settings, SchemasService schemas)
+    : OnDemandService(node, RestModule.Port)
 {
     private MilenaClient? _client;
     private RestServer? _server;
@@ -22,10 +23,14 @@ internal sealed class RestService(NodeContext node, RestSettings settings, Schem
         _server.Open(
             _client,
             schemas.Revalidated(),
-            user => (Node.CreateClient(user, Name, allowTopicCreation: true), schemas.Revalidated(Node.Http.CallerOf(user))));
+            user => (Node.CreateClient(user, Name, allowTopicCreation: true),
+                schemas.Revalidated(Node.Http.CallerOf(user))));
     }
 
-    /// <summary>Ends the consumer instances while coordinators still run. When all nodes stop at once, the last one would find none later.</summary>
+    /// <summary>
+    /// Ends the consumer instances while coordinators still run. When all nodes stop at once, the last one would find
+    /// none later.
+    /// </summary>
     protected override Task DrainServerAsync() => _server?.EndInstancesAsync() ?? Task.CompletedTask;
 
     protected override async Task StopServerAsync()

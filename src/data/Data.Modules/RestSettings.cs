@@ -5,7 +5,8 @@ namespace Milena.Data.Modules;
 
 /// <summary>The settings of the REST proxy, by Confluent's names.</summary>
 /// <remarks>They become <see cref="RestOptions"/> only when the proxy loads.</remarks>
-public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, TimeSpan InstanceTimeout, TimeSpan ReadTimeout, long MaxReadBytes)
+public sealed record RestSettings(
+    int? RequestsPerSecond, Uri? AdvertisedUrl, TimeSpan InstanceTimeout, TimeSpan ReadTimeout, long MaxReadBytes)
 {
     /// <summary>The prefix that these settings have in the configuration of Confluent's broker.</summary>
     private const string Prefix = "kafka.rest.";
@@ -18,10 +19,15 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
     private const string ReadBytesKey = $"{Prefix}consumer.request.max.bytes";
     private const int DefaultRate = 50;
 
-    private static readonly string[] AllKeys = [AdvertisedKey, RateEnableKey, RateKey, InstanceTimeoutKey, ReadTimeoutKey, ReadBytesKey];
+    private static readonly string[] AllKeys =
+        [AdvertisedKey, RateEnableKey, RateKey, InstanceTimeoutKey, ReadTimeoutKey, ReadBytesKey];
 
-    /// <summary>A name may lack "kafka.", as do the keys in the block <c>kafka</c> and those of the variables <c>KAFKA_REST_*</c>.</summary>
-    internal static IEnumerable<(string Alias, string Key)> Aliases => AllKeys.SelectMany(key => new[] { (key, key), (key["kafka.".Length..], key) });
+    /// <summary>
+    /// A name may lack "kafka.", as do the keys in the block <c>kafka</c> and those of the variables
+    /// <c>KAFKA_REST_*</c>.
+    /// </summary>
+    internal static IEnumerable<(string Alias, string Key)> Aliases =>
+        AllKeys.SelectMany(key => new[] { (key, key), (key["kafka.".Length..], key) });
 
     /// <summary>A warning if a rate is set and not enabled; otherwise none.</summary>
     internal static IEnumerable<string> GetUnusedSettingWarnings(Dictionary<string, string> own)
@@ -48,7 +54,8 @@ public sealed record RestSettings(int? RequestsPerSecond, Uri? AdvertisedUrl, Ti
             ReadDuration(ReadTimeoutKey, RestOptions.DefaultReadTimeoutMs),
             own.Number(ReadBytesKey, RestOptions.DefaultMaxReadBytes, 1, 1 << 30));
 
-        TimeSpan ReadDuration(string key, int defaultMs) => TimeSpan.FromMilliseconds(own.Number(key, defaultMs, 1, int.MaxValue));
+        TimeSpan ReadDuration(string key, int defaultMs) =>
+            TimeSpan.FromMilliseconds(own.Number(key, defaultMs, 1, int.MaxValue));
     }
 
     internal RestOptions ToOptions() => new()

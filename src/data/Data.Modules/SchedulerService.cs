@@ -12,7 +12,10 @@ using Milena.Scheduler;
 
 namespace Milena.Data.Modules;
 
-/// <summary>Runs a scheduler for each schedule partition that this broker leads. Nothing runs until the cluster has a schedule topic.</summary>
+/// <summary>
+/// Runs a scheduler for each schedule partition that this broker leads. Nothing runs until the cluster has a schedule
+/// topic.
+/// </summary>
 public sealed partial class SchedulerService : INodeService
 {
     private readonly NodeContext _node;
@@ -33,13 +36,16 @@ public sealed partial class SchedulerService : INodeService
         _indexDirectory = Path.Combine(node.Configuration.FirstDirectory, "schedule-index");
     }
 
-    /// <param name="Epoch">A new epoch gets a new scheduler, because the log may have been truncated in between.</param>
+    /// <param name="Epoch">
+    /// A new epoch gets a new scheduler, because the log may have been truncated in between.
+    /// </param>
     private sealed record Leadership(SchedulePartition Partition, int Epoch);
 
     public string Name => "scheduler";
 
     /// <summary>The status of each partition whose schedules this node delivers.</summary>
-    public IReadOnlyList<ScheduleStatus> ReadStatus() => [.. _schedulers?.Values.Select(scheduler => scheduler.ReadStatus()) ?? []];
+    public IReadOnlyList<ScheduleStatus> ReadStatus() =>
+        [.. _schedulers?.Values.Select(scheduler => scheduler.ReadStatus()) ?? []];
 
     /// <summary>As <see cref="ReadStatus"/>, without paused topics, whose records are late on purpose.</summary>
     public IReadOnlyList<ScheduleStatus> ReadUnpausedStatus()
@@ -88,7 +94,8 @@ public sealed partial class SchedulerService : INodeService
         {
             if (_running is null && _topics.TargetsIn(image).Count > 0)
             {
-                _running = SupervisedLoop.Restarts((error, pause) => Failed(_node.Log, pause, error)).Start(FollowLeadershipAsync, _stopping.Token);
+                _running = SupervisedLoop.Restarts((error, pause) => Failed(_node.Log, pause, error))
+                    .Start(FollowLeadershipAsync, _stopping.Token);
             }
         }
     }
@@ -156,7 +163,8 @@ public sealed partial class SchedulerService : INodeService
     }
 
     private PartitionScheduler StartScheduler(SchedulePartition partition) =>
-        new(partition, ConnectClient, _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName), _indexDirectory, () => FindDeliveryProblem(partition));
+        new(partition, ConnectClient, _node.ClientOptionsOf(SchedulerAuthorizer.ServiceName), _indexDirectory, () =>
+            FindDeliveryProblem(partition));
 
     private MilenaClient ConnectClient(ClientOptions options)
     {
@@ -175,6 +183,8 @@ public sealed partial class SchedulerService : INodeService
         return ScheduleTopics.FindTargetProblem(image, partition.Target);
     }
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "The schedulers cannot follow the metadata. The next attempt begins in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "The schedulers cannot follow the metadata. The next attempt begins in {Pause}")]
     private static partial void Failed(ILogger logger, TimeSpan pause, Exception error);
 }

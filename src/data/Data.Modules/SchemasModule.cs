@@ -11,7 +11,8 @@ public sealed class SchemasModule : NodeModule
 
     public override IReadOnlyList<string> Keys => [SearchContexts];
 
-    public override object ReadSettings(GivenSettings given) => new SchemasSettings(given.Own.Flag(SearchContexts, false));
+    public override object ReadSettings(GivenSettings given) =>
+        new SchemasSettings(given.Own.Flag(SearchContexts, false));
 
     public override IEnumerable<string> StateTopics(NodeConfiguration configuration) => [RegistryOptions.DefaultTopic];
 

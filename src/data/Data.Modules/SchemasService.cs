@@ -10,14 +10,20 @@ using Milena.Schemas.Serdes;
 
 namespace Milena.Data.Modules;
 
-/// <summary>The registries that mirrors copy schemas from. They are disposed after the registry that asks them.</summary>
-/// <remarks>A node registers it as a <see cref="Lazy{T}"/>, because an implementation loads the registry's assembly.</remarks>
+/// <summary>
+/// The registries that mirrors copy schemas from. They are disposed after the registry that asks them.
+/// </summary>
+/// <remarks>
+/// A node registers it as a <see cref="Lazy{T}"/>, because an implementation loads the registry's assembly.
+/// </remarks>
 public interface IRegistryMirrors : IDisposable
 {
     IReadOnlyList<RegistryMirror> All();
 }
 
-/// <summary>The schemas of the cluster, for the other services of this node. Nothing is read before one of them asks.</summary>
+/// <summary>
+/// The schemas of the cluster, for the other services of this node. Nothing is read before one of them asks.
+/// </summary>
 public sealed class SchemasService(NodeContext node) : INodeService
 {
     private readonly Lock _gate = new();
@@ -26,7 +32,9 @@ public sealed class SchemasService(NodeContext node) : INodeService
     private volatile bool _hasStopped;
     private bool _isUsed;
 
-    /// <summary>The registry that a node without the broker role is asked to use; null where the node reads the topic itself.</summary>
+    /// <summary>
+    /// The registry that a node without the broker role is asked to use; null where the node reads the topic itself.
+    /// </summary>
     private SchemaRegistryClient? _remote;
     private SchemaRegistryClient? _remoteCached;
     private SchemaRegistryClient? _remoteRevalidated;
@@ -49,11 +57,17 @@ public sealed class SchemasService(NodeContext node) : INodeService
     /// <param name="caller">Whose rights count; null for all rights.</param>
     public ISchemaRegistry Current(HttpCaller? caller = null) => _remote ?? GetLocalRegistry(caller);
 
-    /// <summary>The registry for callers that ask for the latest version with each record. They may get one that is a minute old.</summary>
+    /// <summary>
+    /// The registry for callers that ask for the latest version with each record. They may get one that is a minute
+    /// old.
+    /// </summary>
     /// <inheritdoc cref="Current"/>
     public ISchemaRegistry Cached(HttpCaller? caller = null) => _remoteCached ?? GetLocalRegistry(caller);
 
-    /// <summary>The registry for callers that look up a schema with each record, and must notice its deletion within about a second.</summary>
+    /// <summary>
+    /// The registry for callers that look up a schema with each record, and must notice its deletion within about a
+    /// second.
+    /// </summary>
     /// <inheritdoc cref="Current"/>
     internal ISchemaRegistry Revalidated(HttpCaller? caller = null) => _remoteRevalidated ?? GetLocalRegistry(caller);
 
@@ -133,10 +147,13 @@ public sealed class SchemasService(NodeContext node) : INodeService
         _isUsed = true;
         _remoteHandler = remote.CreateHandler();
         // SQL fixes a stream's columns permanently from the latest version, so this client never caches that version.
-        _remote = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, LatestMaxAge = TimeSpan.Zero });
-        _remoteCached = new SchemaRegistryClient(url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler });
+        _remote = new SchemaRegistryClient(
+            url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, LatestMaxAge = TimeSpan.Zero });
+        _remoteCached = new SchemaRegistryClient(
+            url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler });
         _remoteRevalidated = new SchemaRegistryClient(
-            url.ToString(), new SchemaRegistryOptions { Handler = _remoteHandler, RevalidateAfter = TimeSpan.FromSeconds(1) });
+            url.ToString(),
+            new SchemaRegistryOptions { Handler = _remoteHandler, RevalidateAfter = TimeSpan.FromSeconds(1) });
     }
 
     private ISchemaRegistry GetLocalRegistry(HttpCaller? caller) => caller is null ? Open() : Open().For(caller);

@@ -10,31 +10,42 @@ public sealed record RestOptions
     /// <summary>How long a request waits while the proxy or its cluster starts.</summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a record waits for the brokers to auto-create its topic. Without this limit it would wait a minute if they do not.</summary>
+    /// <summary>
+    /// How long a record waits for the brokers to auto-create its topic. Without this limit it would wait a minute if
+    /// they do not.
+    /// </summary>
     public TimeSpan CreationTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>After so long without a request a consumer instance ends (<c>consumer.instance.timeout.ms</c>).</summary>
+    /// <summary>
+    /// After so long without a request a consumer instance ends (<c>consumer.instance.timeout.ms</c>).
+    /// </summary>
     public TimeSpan InstanceTimeout { get; init; } = TimeSpan.FromMilliseconds(DefaultInstanceTimeoutMs);
 
-    /// <summary>The most consumer instances at a time. Each has its own connections, and buffers a few MiB of records.</summary>
+    /// <summary>
+    /// The most consumer instances at a time. Each has its own connections, and buffers a few MiB of records.
+    /// </summary>
     public int MaxInstances { get; init; } = 200;
 
     /// <summary>
-    /// How long an instance waits for records, where it was not created with a time of its own (<c>consumer.request.timeout.ms</c>).
+    /// How long an instance waits for records, where it was not created with a time of its own
+    /// (<c>consumer.request.timeout.ms</c>).
     /// </summary>
     public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromMilliseconds(DefaultReadTimeoutMs);
 
     /// <summary>
-    /// The most bytes of keys and values in one response. A larger first record is still returned (<c>consumer.request.max.bytes</c>).
+    /// The most bytes of keys and values in one response. A larger first record is still returned
+    /// (<c>consumer.request.max.bytes</c>).
     /// </summary>
     public long MaxReadBytes { get; init; } = DefaultMaxReadBytes;
 
-    /// <summary>Further requests within a second get status 429 (<c>rate.limit.permits.per.sec</c>). Null for no limit.</summary>
+    /// <summary>
+    /// Further requests within a second get status 429 (<c>rate.limit.permits.per.sec</c>). Null for no limit.
+    /// </summary>
     public int? RequestsPerSecond { get; init; }
 
     /// <summary>
-    /// The address of this particular proxy, to which clients must return for their consumer instance (<c>advertised.listeners</c>). Null for the
-    /// address that the client called.
+    /// The address of this particular proxy, to which clients must return for their consumer instance
+    /// (<c>advertised.listeners</c>). Null for the address that the client called.
     /// </summary>
     public Uri? AdvertisedUrl { get; init; }
 

@@ -28,7 +28,10 @@ public sealed class RestServer : IAsyncDisposable
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
 
-    /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="RestOptions.StartTimeout"/>.</summary>
+    /// <summary>
+    /// Binds the address. Requests wait until <see cref="Open"/>, for no longer than
+    /// <see cref="RestOptions.StartTimeout"/>.
+    /// </summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<RestServer> BindAsync(
         IPEndPoint listen, RestOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
@@ -37,7 +40,10 @@ public sealed class RestServer : IAsyncDisposable
         options ??= new RestOptions();
         var upstream = new Upstream(options);
         var instances = new ConsumerInstances(upstream, logs.CreateLogger("Milena.RestProxy"));
-        var api = new HttpApi("REST proxy", ["application/json"], routes => MapEndpoints(routes, upstream, instances)) { HasHttp2 = true };
+        var api = new HttpApi("REST proxy", ["application/json"], routes => MapEndpoints(routes, upstream, instances))
+        {
+            HasHttp2 = true,
+        };
         var limits = new HttpLimits { RequestsPerSecond = options.RequestsPerSecond };
         var host = await HttpHost.StartAsync(listen, api, logs, limits, security);
         return new RestServer(upstream, instances, host);
@@ -47,14 +53,18 @@ public sealed class RestServer : IAsyncDisposable
     /// <param name="client">The cluster's client. The caller disposes it after the proxy.</param>
     /// <param name="schemas">For records with a schema.</param>
     /// <param name="connect">
-    /// Creates a client and a registry view with the rights of an authenticated user. The proxy disposes the client. Null if users do not log in.
+    /// Creates a client and a registry view with the rights of an authenticated user. The proxy disposes the client.
+    /// Null if users do not log in.
     /// </param>
-    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect = null) =>
+    public void Open(
+        MilenaClient client,
+        ISchemaRegistry schemas,
+        Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect = null) =>
         _upstream.Open(client, schemas, connect);
 
     /// <summary>
-    /// Ends all consumer instances: processed records are committed, and their groups continue without them. Other requests are served until
-    /// <see cref="DisposeAsync"/>.
+    /// Ends all consumer instances: processed records are committed, and their groups continue without them. Other
+    /// requests are served until <see cref="DisposeAsync"/>.
     /// </summary>
     public async Task EndInstancesAsync() => await _instances.DisposeAsync();
 

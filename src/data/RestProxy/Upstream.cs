@@ -6,21 +6,28 @@ using Milena.Security;
 namespace Milena.RestProxy;
 
 /// <summary>
-/// The cluster and the schema registry behind a proxy. Requests wait until both are open, and use them with the rights of the authenticated client.
+/// The cluster and the schema registry behind a proxy. Requests wait until both are open, and use them with the rights
+/// of the authenticated client.
 /// </summary>
 internal sealed class Upstream(RestOptions options) : IAsyncDisposable
 {
     private const int ServiceUnavailable = 503;
 
-    private readonly TaskCompletionSource<(Way Own, PerRequester<Way>? Users)> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<(Way Own, PerRequester<Way>? Users)> _opened =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public RestOptions Options { get; } = options;
 
     /// <summary>An inline handler awaits this before it sends its record.</summary>
     public SendRounds NextRound { get; } = new();
 
-    /// <param name="connect">Creates the client and registry view for an authenticated user; null if users do not log in.</param>
-    public void Open(MilenaClient client, ISchemaRegistry schemas, Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect)
+    /// <param name="connect">
+    /// Creates the client and registry view for an authenticated user; null if users do not log in.
+    /// </param>
+    public void Open(
+        MilenaClient client,
+        ISchemaRegistry schemas,
+        Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect)
     {
         var own = new Way(client, schemas, ownsClient: false);
         var users = connect is null ? null : new PerRequester<Way>(ConnectAsUser, Options.Time);
@@ -33,20 +40,30 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         }
     }
 
-    public async ValueTask<MilenaClient> GetClientAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Client;
+    public async ValueTask<MilenaClient> GetClientAsync(HttpContext context) =>
+        (await GetCallerClientsAsync(context)).Client;
 
-    public async ValueTask<ISchemaRegistry> GetSchemasAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Schemas;
+    public async ValueTask<ISchemaRegistry> GetSchemasAsync(HttpContext context) =>
+        (await GetCallerClientsAsync(context)).Schemas;
 
     /// <summary>The codecs that convert JSON to keys and values, and back.</summary>
-    public async ValueTask<RecordCodecs> GetCodecsAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Codecs;
+    public async ValueTask<RecordCodecs> GetCodecsAsync(HttpContext context) =>
+        (await GetCallerClientsAsync(context)).Codecs;
 
     /// <summary>A producer that waits a few milliseconds for more records, for long streams.</summary>
-    public async ValueTask<Producer> GetLingeringProducerAsync(HttpContext context) => (await GetCallerClientsAsync(context)).LingeringProducer;
+    public async ValueTask<Producer> GetLingeringProducerAsync(HttpContext context) =>
+        (await GetCallerClientsAsync(context)).LingeringProducer;
 
-    /// <summary>A producer without linger: the records of a request are batched anyway, and its client is waiting.</summary>
-    public async ValueTask<Producer> GetProducerAsync(HttpContext context) => (await GetCallerClientsAsync(context)).Producer;
+    /// <summary>
+    /// A producer without linger: the records of a request are batched anyway, and its client is waiting.
+    /// </summary>
+    public async ValueTask<Producer> GetProducerAsync(HttpContext context) =>
+        (await GetCallerClientsAsync(context)).Producer;
 
-    /// <summary>The results of <see cref="GetProducerAsync"/> and <see cref="GetCodecsAsync"/>, once the proxy has served a request.</summary>
+    /// <summary>
+    /// The results of <see cref="GetProducerAsync"/> and <see cref="GetCodecsAsync"/>, once the proxy has served a
+    /// request.
+    /// </summary>
     public (Producer Producer, RecordCodecs Codecs) GetProducerAndCodecs(HttpContext context)
     {
         var clients = GetCallerClients(context);
@@ -67,7 +84,9 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         return (share.Value.Client, share);
     }
 
-    /// <summary>Disposes what this proxy has created. The client passed to <see cref="Open"/> belongs to the caller.</summary>
+    /// <summary>
+    /// Disposes what this proxy has created. The client passed to <see cref="Open"/> belongs to the caller.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (!_opened.Task.IsCompletedSuccessfully)
@@ -128,7 +147,8 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
     /// <summary>The clients that act with one identity: the proxy's own, or a user's.</summary>
     private sealed class Way(MilenaClient client, ISchemaRegistry schemas, bool ownsClient) : IAsyncDisposable
     {
-        private readonly Lazy<Producer> _producer = CreateSharedProducer(client, new ProducerOptions { Linger = TimeSpan.Zero });
+        private readonly Lazy<Producer> _producer = CreateSharedProducer(
+            client, new ProducerOptions { Linger = TimeSpan.Zero });
         private readonly Lazy<Producer> _lingeringProducer = CreateSharedProducer(client, new ProducerOptions());
 
         public MilenaClient Client => client;
@@ -154,7 +174,9 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
             }
         }
 
-        /// <summary>Requests share a producer, so a record that names a wrong partition must not hold up the others.</summary>
+        /// <summary>
+        /// Requests share a producer, so a record that names a wrong partition must not hold up the others.
+        /// </summary>
         private static Lazy<Producer> CreateSharedProducer(MilenaClient client, ProducerOptions options) =>
             new(() => client.CreateProducer(options with { UnknownPartitionTimeout = TimeSpan.Zero }));
     }

@@ -4,20 +4,27 @@ using Milena.Model;
 namespace Milena.Scheduler;
 
 /// <summary>How a transaction has ended.</summary>
-/// <param name="Rejected">The schedules whose record or tombstone was rejected for its content. The transaction was then aborted.</param>
+/// <param name="Rejected">
+/// The schedules whose record or tombstone was rejected for its content. The transaction was then aborted.
+/// </param>
 internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule Schedule, string Reason)> Rejected);
 
-/// <summary>Moves schedules to their target in transactions. After a <see cref="ClientException"/>, the next call uses a new producer.</summary>
+/// <summary>
+/// Moves schedules to their target in transactions. After a <see cref="ClientException"/>, the next call uses a new
+/// producer.
+/// </summary>
 /// <remarks>
 /// <code>
 /// schedule partition:  … k=schedule … k=replacement? … [tombstones]
 ///                                 read up to here ─────┘
 /// </code>
-/// A transaction writes the tombstones first, and then reads all records before them. If one of these has replaced, cancelled or delivered one of
-/// its schedules, it aborts, and neither readers nor compaction regard its tombstones. Otherwise it writes the target and commits. So a tombstone
-/// only ever erases the schedule that was delivered, and a record that comes later is a new schedule.
+/// A transaction writes the tombstones first, and then reads all records before them. If one of these has replaced,
+/// cancelled or delivered one of its schedules, it aborts, and neither readers nor compaction regard its tombstones.
+/// Otherwise it writes the target and commits. So a tombstone only ever erases the schedule that was delivered, and a
+/// record that comes later is a new schedule.
 /// </remarks>
-internal sealed class Delivery(MilenaClient client, SchedulePartition partition, Func<string?> findObstacle) : IAsyncDisposable
+internal sealed class Delivery(MilenaClient client, SchedulePartition partition, Func<string?> findObstacle)
+    : IAsyncDisposable
 {
     private static readonly DeliveryResult Committed = new(IsCommitted: true, []);
     private static readonly DeliveryResult Aborted = new(IsCommitted: false, []);
@@ -37,16 +44,19 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
     private Producer? _producer;
 
     /// <summary>Fences the partition's previous scheduler, and ends the transaction that it has left open.</summary>
-    public Task TakeOverAsync(CancellationToken cancellation) => RunInTransactionAsync(_ => Task.FromResult(Aborted), cancellation);
+    public Task TakeOverAsync(CancellationToken cancellation) =>
+        RunInTransactionAsync(_ => Task.FromResult(Aborted), cancellation);
 
     /// <param name="reader">The reader from whose index the schedules come.</param>
     /// <exception cref="ClientException">The transaction has failed, or its outcome is unknown.</exception>
-    public Task<DeliveryResult> DeliverAsync(List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation) =>
+    public Task<DeliveryResult> DeliverAsync(
+        List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation) =>
         RunInTransactionAsync(producer => ClaimAndSendAsync(producer, schedules, reader, cancellation), cancellation);
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private async Task<DeliveryResult> RunInTransactionAsync(Func<Producer, Task<DeliveryResult>> write, CancellationToken cancellation)
+    private async Task<DeliveryResult> RunInTransactionAsync(
+        Func<Producer, Task<DeliveryResult>> write, CancellationToken cancellation)
     {
         _producer ??= client.CreateProducer(_options);
         var producer = _producer;
@@ -94,12 +104,14 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
 
     /// <summary>Writes the tombstones.</summary>
     /// <returns>Null if each of them directly follows its schedule among the committed records of its key.</returns>
-    private async Task<DeliveryResult?> ClaimSchedulesAsync(Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
+    private async Task<DeliveryResult?> ClaimSchedulesAsync(
+        Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
         var topic = partition.Source.Topic;
         var partitionId = partition.Source.Partition;
         var sends = schedules.ConvertAll(schedule => CaptureOutcomeAsync(
-            () => producer.SendAsync(topic, schedule.Key, value: null, partition: partitionId, cancellation: CancellationToken.None)));
+            () => producer.SendAsync(
+                topic, schedule.Key, value: null, partition: partitionId, cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
         var tombstones = await Task.WhenAll(sends).WaitAsync(cancellation);
         if (FindRejections(schedules, tombstones, "The schedule topic refuses its tombstone. ") is { } rejected)
@@ -119,10 +131,15 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         return schedules.TrueForAll(reader.Index.Contains) ? null : Aborted;
     }
 
-    private async Task<DeliveryResult> SendToTargetAsync(Producer producer, List<Schedule> schedules, CancellationToken cancellation)
+    private async Task<DeliveryResult> SendToTargetAsync(
+        Producer producer, List<Schedule> schedules, CancellationToken cancellation)
     {
         var sends = schedules.ConvertAll(schedule => CaptureOutcomeAsync(() => producer.SendAsync(
-            partition.Target, schedule.DeliveredKey, schedule.Value, schedule.DeliveredHeaders, cancellation: CancellationToken.None)));
+            partition.Target,
+            schedule.DeliveredKey,
+            schedule.Value,
+            schedule.DeliveredHeaders,
+            cancellation: CancellationToken.None)));
         await producer.FlushAsync(cancellation);
         var outcomes = await Task.WhenAll(sends).WaitAsync(cancellation);
         return FindRejections(schedules, outcomes, prefix: "") ?? Committed;

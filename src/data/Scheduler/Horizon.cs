@@ -3,11 +3,15 @@ using Milena.Model;
 
 namespace Milena.Scheduler;
 
-/// <summary>Filters a partition's changes down to the schedules that are due by <c>endMs</c>, and their removals.</summary>
+/// <summary>
+/// Filters a partition's changes down to the schedules that are due by <c>endMs</c>, and their removals.
+/// </summary>
 /// <remarks>An index of only these is small, and quick to build.</remarks>
 internal sealed class Horizon(long endMs)
 {
-    /// <summary>A Bloom filter with one hash, of the keys that were emitted. A collision only emits a needless removal.</summary>
+    /// <summary>
+    /// A Bloom filter with one hash, of the keys that were emitted. A collision only emits a needless removal.
+    /// </summary>
     private readonly BitArray _mayHaveKey = new(1 << 21);
 
     public IEnumerable<(byte[] Key, Schedule? Schedule)> Filter(IEnumerable<(byte[] Key, Schedule? Schedule)> changes)

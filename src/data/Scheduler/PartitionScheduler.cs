@@ -9,7 +9,9 @@ namespace Milena.Scheduler;
 /// <summary>One partition of a schedule topic, and the topic to which its records are delivered.</summary>
 public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, string Target)
 {
-    /// <summary>A client follows a topic's name. The records of a new topic with that name may be authorized for another target.</summary>
+    /// <summary>
+    /// A client follows a topic's name. The records of a new topic with that name may be authorized for another target.
+    /// </summary>
     /// <exception cref="TopicReplacedException">The client uses another topic under the name.</exception>
     internal void ThrowIfReplaced(MilenaClient client)
     {
@@ -25,17 +27,20 @@ public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, stri
 /// <param name="Lateness">How long the earliest of them has been due; zero if none is.</param>
 /// <param name="Delivered">Counted since this scheduler started.</param>
 /// <param name="Problem">Why schedules are not delivered; null if no reason is known.</param>
-public sealed record ScheduleStatus(TopicPartition Partition, long Pending, long Overdue, TimeSpan Lateness, long Delivered, string? Problem)
+public sealed record ScheduleStatus(
+    TopicPartition Partition, long Pending, long Overdue, TimeSpan Lateness, long Delivered, string? Problem)
 {
     /// <summary>
-    /// How long deliveries have been held up, or the index has been missing. Unlike <see cref="Lateness"/>, it stays short while records are
-    /// delivered that were written for a time in the past.
+    /// How long deliveries have been held up, or the index has been missing. Unlike <see cref="Lateness"/>, it stays
+    /// short while records are delivered that were written for a time in the past.
     /// </summary>
     public TimeSpan Stall { get; init; }
 }
 
 /// <summary>Delivers the schedules of one partition when they are due, until it is disposed.</summary>
-/// <remarks>A failed transaction is tried again. After any other failure, the index is built again from the topic.</remarks>
+/// <remarks>
+/// A failed transaction is tried again. After any other failure, the index is built again from the topic.
+/// </remarks>
 public sealed partial class PartitionScheduler : IAsyncDisposable
 {
     private const int MaxBatchRecords = 2000;
@@ -44,7 +49,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <summary>Bounds the rate of small transactions.</summary>
     private const long MinIntervalMs = 10;
 
-    /// <summary>Bounds every wait, because nothing signals that the clock was changed or that delivery may resume.</summary>
+    /// <summary>
+    /// Bounds every wait, because nothing signals that the clock was changed or that delivery may resume.
+    /// </summary>
     private const long MaxWaitMs = 250;
 
     private const long MinRetryMs = 1000;
@@ -61,7 +68,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
     private static readonly TimeSpan ScrubPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a scheduler that is disposed tries to abort its transaction. Its successor aborts it otherwise.</summary>
+    /// <summary>
+    /// How long a scheduler that is disposed tries to abort its transaction. Its successor aborts it otherwise.
+    /// </summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SchedulePartition _partition;
@@ -80,7 +89,9 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private string? _reportedObstacle;
     private long _delivered;
 
-    /// <summary>The last timestamp at which a delivery was committed, nothing was overdue, or only an obstacle held it back.</summary>
+    /// <summary>
+    /// The last timestamp at which a delivery was committed, nothing was overdue, or only an obstacle held it back.
+    /// </summary>
     private long _progressAt;
     private int _batchSize = MaxBatchRecords;
     private bool _readsRetriesFirst;
@@ -88,9 +99,15 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     /// <param name="connect">Creates a client with the given options. The scheduler disposes it.</param>
     /// <param name="options">The base of those options, with the clock that decides what is due.</param>
     /// <param name="folder">Where the index is kept.</param>
-    /// <param name="findObstacle">Says why nothing may be delivered now, or returns null. It is called often, and from any thread.</param>
+    /// <param name="findObstacle">
+    /// Says why nothing may be delivered now, or returns null. It is called often, and from any thread.
+    /// </param>
     public PartitionScheduler(
-        SchedulePartition partition, Func<ClientOptions, MilenaClient> connect, ClientOptions options, string folder, Func<string?> findObstacle)
+        SchedulePartition partition,
+        Func<ClientOptions, MilenaClient> connect,
+        ClientOptions options,
+        string folder,
+        Func<string?> findObstacle)
     {
         _partition = partition;
         _connect = connect;
@@ -98,7 +115,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         _options = options with
         {
             AllowTopicCreation = false,
-            // A transaction that follows another closely is rejected until the markers are written, which takes a few milliseconds.
+            // A transaction that follows another closely is rejected until the markers are written, which takes a few
+            // milliseconds.
             RetryBackoff = TimeSpan.FromMilliseconds(2),
             // A broker that hangs is replaced within seconds, and all due records wait meanwhile.
             RequestTimeout = TimeSpan.FromSeconds(5),
@@ -163,7 +181,10 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         return CreateStatusWithoutCounts(_failure ?? "The schedules are being read.", sinceProgress);
 
         ScheduleStatus CreateStatusWithoutCounts(string reason, TimeSpan stall) =>
-            new(_partition.Source, Pending: 0, Overdue: 0, TimeSpan.Zero, delivered, obstacle ?? reason) { Stall = stall };
+            new(_partition.Source, Pending: 0, Overdue: 0, TimeSpan.Zero, delivered, obstacle ?? reason)
+            {
+                Stall = stall,
+            };
     }
 
     public async ValueTask DisposeAsync()
@@ -196,12 +217,16 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         await DeliverUntilAsync(isOver: () => false, reader, delivery, stopping);
     }
 
-    /// <summary>Builds a small index of the schedules that are due soon, and delivers from it while the whole index is built.</summary>
-    private async Task DeliverWhileLoadingAsync(MilenaClient client, ScheduleReader fullReader, Delivery delivery, CancellationToken stopping)
+    /// <summary>
+    /// Builds a small index of the schedules that are due soon, and delivers from it while the whole index is built.
+    /// </summary>
+    private async Task DeliverWhileLoadingAsync(
+        MilenaClient client, ScheduleReader fullReader, Delivery delivery, CancellationToken stopping)
     {
         var horizonMs = NowMs + HorizonMs;
         using var index = new ScheduleIndex(Path.ChangeExtension(_indexPath, "soon.db"));
-        await using var reader = new ScheduleReader(client, _partition, index, NullLogger.Instance, new Horizon(horizonMs));
+        await using var reader =
+            new ScheduleReader(client, _partition, index, NullLogger.Instance, new Horizon(horizonMs));
         await reader.ReadToEndAsync(stopping);
         using var loadCancellation = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var loading = ServiceThreads.Run(LoadFullIndexAsync, CancellationToken.None);
@@ -218,13 +243,15 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
         async Task LoadFullIndexAsync()
         {
-            // The second read takes what was written during the first, so that little is left when the deliveries change over.
+            // The second read takes what was written during the first, so that little is left when the deliveries
+            // change over.
             await fullReader.ReadToEndAsync(loadCancellation.Token);
             await fullReader.ReadToEndAsync(loadCancellation.Token);
         }
     }
 
-    private async Task DeliverUntilAsync(Func<bool> isOver, ScheduleReader reader, Delivery delivery, CancellationToken stopping)
+    private async Task DeliverUntilAsync(
+        Func<bool> isOver, ScheduleReader reader, Delivery delivery, CancellationToken stopping)
     {
         var index = reader.Index;
         var pause = Task.CompletedTask;
@@ -271,7 +298,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         while (!stopping.IsCancellationRequested && !isOver());
     }
 
-    private long FindNextDeliveryMs(ScheduleIndex index) => index.FindNextDeliveryMs((long)_retryClock.WallClockLead.TotalMilliseconds);
+    private long FindNextDeliveryMs(ScheduleIndex index) =>
+        index.FindNextDeliveryMs((long)_retryClock.WallClockLead.TotalMilliseconds);
 
     private void MarkProgress() => Interlocked.Exchange(ref _progressAt, _options.Time.GetTimestamp());
 
@@ -309,7 +337,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         {
             result = await delivery.DeliverAsync(schedules, reader, stopping);
         }
-        catch (ClientException e) when (e is not (TopicReplacedException or OffsetLostException or UnreadableRecordException))
+        catch (ClientException e)
+            when (e is not (TopicReplacedException or OffsetLostException or UnreadableRecordException))
         {
             // The transaction may have been committed. The next one would then find its tombstones, and abort.
             RecordFailure(e, TimeSpan.FromMilliseconds(MinRetryMs));
@@ -331,14 +360,17 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         }
         else
         {
-            // A smaller transaction is less likely to conflict with a writer, so deliveries continue while due schedules are replaced all the time.
+            // A smaller transaction is less likely to conflict with a writer, so deliveries continue while due
+            // schedules are replaced all the time.
             _batchSize = Math.Max(1, schedules.Count / 2);
         }
 
         return MinIntervalMs - (long)_options.Time.GetElapsedTime(startedAt).TotalMilliseconds;
     }
 
-    /// <summary>Alternates between retries and first attempts, so that rejected schedules neither abort nor starve the others.</summary>
+    /// <summary>
+    /// Alternates between retries and first attempts, so that rejected schedules neither abort nor starve the others.
+    /// </summary>
     private List<Schedule> ReadBatch(ScheduleIndex index)
     {
         _readsRetriesFirst = !_readsRetriesFirst;
@@ -391,13 +423,17 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: schedules cannot be delivered: {Reason} The next attempt begins in {Pause}")]
-    private static partial void Failed(ILogger logger, TopicPartition partition, string reason, TimeSpan pause, Exception? error);
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Partition}: schedules cannot be delivered: {Reason} The next attempt begins in {Pause}")]
+    private static partial void Failed(
+        ILogger logger, TopicPartition partition, string reason, TimeSpan pause, Exception? error);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}: due schedules stay pending: {Reason}")]
     private static partial void HeldBack(ILogger logger, TopicPartition partition, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "{Partition}: {Count} schedule(s) were rejected, and stay pending. The first is at offset {Offset}: {Reason}")]
-    private static partial void Rejected(ILogger logger, TopicPartition partition, int count, long offset, string reason);
+    private static partial void Rejected(
+        ILogger logger, TopicPartition partition, int count, long offset, string reason);
 }

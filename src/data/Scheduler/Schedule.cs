@@ -6,13 +6,18 @@ namespace Milena.Scheduler;
 /// <summary>A record of a schedule topic that waits for its delivery.</summary>
 /// <param name="Offset">Tells it from other schedules with its key.</param>
 /// <param name="Headers">All headers of the record, also those that are not delivered.</param>
-internal sealed record Schedule(long Offset, byte[] Key, long DueMs, byte[] Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
+internal sealed record Schedule(
+    long Offset, byte[] Key, long DueMs, byte[] Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
     /// <summary>The value of the key header, or the schedule's own key if it has no such header.</summary>
-    public byte[]? DeliveredKey => Headers.LastOrDefault(header => header.Key == Schedules.KeyHeader, new("", Key)).Value;
+    public byte[]? DeliveredKey =>
+        Headers.LastOrDefault(header => header.Key == Schedules.KeyHeader, new("", Key)).Value;
 
     public IReadOnlyList<KeyValuePair<string, byte[]?>> DeliveredHeaders =>
-        [.. Headers.Where(header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader))];
+        [
+            .. Headers.Where(
+                header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader)),
+        ];
 
     /// <returns>Null for a tombstone, and for a record without a valid time, which only a mirror can bring.</returns>
     public static Schedule? FromRecord(ConsumedRecord<byte[], byte[]> record)

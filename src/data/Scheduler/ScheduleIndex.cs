@@ -3,15 +3,19 @@ using Milena.Model;
 
 namespace Milena.Scheduler;
 
-/// <summary>The pending schedules of one partition, by key and by time, in a SQLite file. It starts empty, and disposal deletes the file.</summary>
+/// <summary>
+/// The pending schedules of one partition, by key and by time, in a SQLite file. It starts empty, and disposal deletes
+/// the file.
+/// </summary>
 /// <remarks>
 /// <para>
-/// <see cref="Add"/> appends to <c>records</c>, and keeps the keys in memory. <see cref="Merge"/> sorts them into <c>by_key</c> and <c>by_time</c>,
-/// so that it reads and writes each page of those once, and not once for each row. Queries need a merge first.
+/// <see cref="Add"/> appends to <c>records</c>, and keeps the keys in memory. <see cref="Merge"/> sorts them into
+/// <c>by_key</c> and <c>by_time</c>, so that it reads and writes each page of those once, and not once for each row.
+/// Queries need a merge first.
 /// </para>
 /// <para>
-/// One task changes the index, and any thread may call <see cref="Count"/>. After any exception it must be replaced. SQLite has no checksums, so
-/// each record has its own.
+/// One task changes the index, and any thread may call <see cref="Count"/>. After any exception it must be replaced.
+/// SQLite has no checksums, so each record has its own.
 /// </para>
 /// </remarks>
 internal sealed class ScheduleIndex : IDisposable
@@ -24,7 +28,9 @@ internal sealed class ScheduleIndex : IDisposable
     private const string SelectSchedules = "SELECT retry, due, log_offset, checksum, key, value, headers FROM by_time LEFT JOIN records USING (log_offset)";
     private const string DeleteRecord = "DELETE FROM records WHERE log_offset = ?1";
 
-    /// <summary>Bounds the keys, values and headers that one call reads into memory, beyond its last schedule.</summary>
+    /// <summary>
+    /// Bounds the keys, values and headers that one call reads into memory, beyond its last schedule.
+    /// </summary>
     private const int MaxBatchBytes = 1 << 20;
 
     /// <summary>Bounds the memory of the changes that wait for a merge, beyond those of one call.</summary>
@@ -100,7 +106,9 @@ internal sealed class ScheduleIndex : IDisposable
         _unmergedBytes = 0;
     }
 
-    /// <summary>Takes schedules out of the order of due times. <see cref="ReadRetries"/> returns each from its own time on.</summary>
+    /// <summary>
+    /// Takes schedules out of the order of due times. <see cref="ReadRetries"/> returns each from its own time on.
+    /// </summary>
     public void Postpone(IEnumerable<(Schedule Schedule, long RetryMs)> retries) => RunInTransaction(() =>
     {
         foreach (var (schedule, retryMs) in retries)
@@ -116,10 +124,14 @@ internal sealed class ScheduleIndex : IDisposable
 
     /// <summary>The due schedules that were never postponed, by due time and then by offset.</summary>
     public List<Schedule> ReadDue(long nowMs, int maxCount) =>
-        ReadSchedules(SelectSchedules + " WHERE retry = 0 AND due <= ?1 ORDER BY due, log_offset LIMIT ?2", nowMs, maxCount);
+        ReadSchedules(
+            SelectSchedules + " WHERE retry = 0 AND due <= ?1 ORDER BY due, log_offset LIMIT ?2", nowMs, maxCount);
 
     public List<Schedule> ReadRetries(long nowMs, int maxCount) =>
-        ReadSchedules(SelectSchedules + " WHERE retry BETWEEN 1 AND ?1 ORDER BY retry, due, log_offset LIMIT ?2", nowMs, maxCount);
+        ReadSchedules(
+            SelectSchedules + " WHERE retry BETWEEN 1 AND ?1 ORDER BY retry, due, log_offset LIMIT ?2",
+            nowMs,
+            maxCount);
 
     /// <summary>When the next schedule is due or retried; <see cref="long.MaxValue"/> if none waits.</summary>
     /// <param name="retryShiftMs">Converts the times of retries to the clock of the due times.</param>
@@ -158,7 +170,9 @@ internal sealed class ScheduleIndex : IDisposable
         return _byTime.Scrub(maxRows);
     }
 
-    /// <param name="overdueMs">Schedules that were due before this time are overdue, and so are the postponed ones.</param>
+    /// <param name="overdueMs">
+    /// Schedules that were due before this time are overdue, and so are the postponed ones.
+    /// </param>
     /// <returns>Null after the index was disposed.</returns>
     public (long Pending, long Overdue, long Postponed, long? EarliestDueMs)? Count(long overdueMs)
     {
@@ -171,7 +185,10 @@ internal sealed class ScheduleIndex : IDisposable
         var late = _file.QueryScalar("SELECT count(*) FROM by_time WHERE retry = 0 AND due < ?1", overdueMs) ?? 0;
         var postponed = _file.QueryScalar("SELECT count(*) FROM by_time WHERE retry > 0") ?? 0;
         long?[] earliest =
-            [_file.QueryScalar("SELECT min(due) FROM by_time WHERE retry = 0"), _file.QueryScalar("SELECT min(due) FROM by_time WHERE retry > 0")];
+            [
+                _file.QueryScalar("SELECT min(due) FROM by_time WHERE retry = 0"),
+                _file.QueryScalar("SELECT min(due) FROM by_time WHERE retry > 0"),
+            ];
         return (_byTime.Count, late + postponed, postponed, earliest.Min());
     }
 
@@ -194,11 +211,19 @@ internal sealed class ScheduleIndex : IDisposable
     {
         var headers = SerializeHeaders(schedule.Headers);
         var checksum = ComputeChecksum(schedule.Offset, schedule.Key, schedule.DueMs, schedule.Value, headers);
-        _file.Execute("INSERT INTO records VALUES (?1, ?2, ?3, ?4, ?5)", schedule.Offset, checksum, schedule.Key, schedule.Value, headers);
+        _file.Execute(
+            "INSERT INTO records VALUES (?1, ?2, ?3, ?4, ?5)",
+            schedule.Offset,
+            checksum,
+            schedule.Key,
+            schedule.Value,
+            headers);
         return new Slot(RetryMs: 0, schedule.DueMs, schedule.Offset);
     }
 
-    /// <summary>Sets or removes a key's row, and removes its earlier schedule from all tables. A new key takes one statement.</summary>
+    /// <summary>
+    /// Sets or removes a key's row, and removes its earlier schedule from all tables. A new key takes one statement.
+    /// </summary>
     private void ReplaceKeyRow(byte[] key, Slot? slot)
     {
         if (TryInsert())

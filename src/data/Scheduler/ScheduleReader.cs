@@ -4,7 +4,10 @@ using Milena.Model;
 
 namespace Milena.Scheduler;
 
-/// <summary>Applies the committed records of a schedule partition to its index, from the beginning on, and only while it is called.</summary>
+/// <summary>
+/// Applies the committed records of a schedule partition to its index, from the beginning on, and only while it is
+/// called.
+/// </summary>
 internal sealed partial class ScheduleReader : IAsyncDisposable
 {
     private static readonly ConsumerOptions ReaderOptions = new()
@@ -27,7 +30,8 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
     private long _position;
 
     /// <param name="horizon">Null to apply all schedules.</param>
-    public ScheduleReader(MilenaClient client, SchedulePartition partition, ScheduleIndex index, ILogger logger, Horizon? horizon = null)
+    public ScheduleReader(
+        MilenaClient client, SchedulePartition partition, ScheduleIndex index, ILogger logger, Horizon? horizon = null)
     {
         _client = client;
         _partition = partition;
@@ -63,7 +67,8 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         Index.Merge();
     }
 
-    public async Task ReadToEndAsync(CancellationToken cancellation) => await ReadUpToAsync(await FindEndAsync(cancellation), cancellation);
+    public async Task ReadToEndAsync(CancellationToken cancellation) =>
+        await ReadUpToAsync(await FindEndAsync(cancellation), cancellation);
 
     /// <summary>The last stable offset.</summary>
     public async Task<long> FindEndAsync(CancellationToken cancellation) =>
@@ -93,7 +98,8 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         _partition.ThrowIfReplaced(_client);
         if (records.Count > 0)
         {
-            var changes = records.Where(record => record.Key is not null).Select(record => (record.Key!, ParseSchedule(record)));
+            var changes = records.Where(record => record.Key is not null)
+                .Select(record => (record.Key!, ParseSchedule(record)));
             Index.Add(_horizon?.Filter(changes) ?? changes);
         }
 
@@ -111,6 +117,8 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         return schedule;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Partition}, offset {Offset}: the record has no valid delivery time, and is not delivered")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Partition}, offset {Offset}: the record has no valid delivery time, and is not delivered")]
     private static partial void NoSchedule(ILogger logger, TopicPartition partition, long offset);
 }

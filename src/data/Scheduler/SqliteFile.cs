@@ -3,14 +3,19 @@ using SQLitePCL;
 
 namespace Milena.Scheduler;
 
-/// <summary>A temporary SQLite database: it starts empty, and disposal deletes its file. It is not thread-safe.</summary>
+/// <summary>
+/// A temporary SQLite database: it starts empty, and disposal deletes its file. It is not thread-safe.
+/// </summary>
 /// <remarks>
-/// Statements run through SQLite's own interface, because a <see cref="SqliteCommand"/> costs several times as much as a small statement.
-/// Their parameters are <c>?1</c>, <c>?2</c> and so on, and each is a <see cref="long"/> or a byte array. A failure is an <see cref="IOException"/>.
+/// Statements run through SQLite's own interface, because a <see cref="SqliteCommand"/> costs several times as much as
+/// a small statement. Their parameters are <c>?1</c>, <c>?2</c> and so on, and each is a <see cref="long"/> or a byte
+/// array. A failure is an <see cref="IOException"/>.
 /// </remarks>
 internal sealed class SqliteFile : IDisposable
 {
-    /// <summary>The file is never read again after a crash, so it needs neither journal nor sync. The cache size is in KiB.</summary>
+    /// <summary>
+    /// The file is never read again after a crash, so it needs neither journal nor sync. The cache size is in KiB.
+    /// </summary>
     private const string Settings =
         "PRAGMA page_size = 8192; PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE; PRAGMA cache_size = -4096;";
 
@@ -23,7 +28,8 @@ internal sealed class SqliteFile : IDisposable
         _path = path;
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         File.Delete(path);
-        _connection = new SqliteConnection(new SqliteConnectionStringBuilder { DataSource = path, Pooling = false }.ConnectionString);
+        _connection = new SqliteConnection(
+            new SqliteConnectionStringBuilder { DataSource = path, Pooling = false }.ConnectionString);
         try
         {
             _connection.Open();
@@ -81,7 +87,8 @@ internal sealed class SqliteFile : IDisposable
     }
 
     /// <summary>The error for content that differs from what was written.</summary>
-    public IOException CreateCorruptionError() => new($"The index {_path} is damaged, and is built again from the topic.");
+    public IOException CreateCorruptionError() =>
+        new($"The index {_path} is damaged, and is built again from the topic.");
 
     public void Dispose()
     {

@@ -32,7 +32,8 @@ internal sealed class TimeOrder(SqliteFile file)
 
     public void Add(Slot slot) => ChangeRow("INSERT INTO by_time VALUES (?1, ?2, ?3)", slot, sign: 1);
 
-    public void Remove(Slot slot) => ChangeRow("DELETE FROM by_time WHERE retry = ?1 AND due = ?2 AND log_offset = ?3", slot, sign: -1);
+    public void Remove(Slot slot) =>
+        ChangeRow("DELETE FROM by_time WHERE retry = ?1 AND due = ?2 AND log_offset = ?3", slot, sign: -1);
 
     /// <returns>True if the scrub has reached the end. The next call then begins another.</returns>
     /// <exception cref="IOException">The table differs from what was written.</exception>

@@ -5,10 +5,13 @@ using Milena.Security;
 
 namespace Milena.SchemaRegistry;
 
-/// <summary>Calls an in-process registry with the rights of a client that has logged in elsewhere, such as at the REST proxy.</summary>
+/// <summary>
+/// Calls an in-process registry with the rights of a client that has logged in elsewhere, such as at the REST proxy.
+/// </summary>
 internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller) : ISchemaRegistry
 {
-    public async ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
+    public async ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default)
     {
         var found = await registry.GetAsync(id, subject, cancellation);
         var context = subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject);
@@ -23,21 +26,25 @@ internal sealed class GuardedRegistry(LocalRegistry registry, HttpCaller caller)
         return found;
     }
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        registry.GetVersionAsync(subject, version, resolved => AuthorizeSubject(Operation.Describe, resolved), cancellation);
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) =>
+        registry.GetVersionAsync(
+            subject, version, resolved => AuthorizeSubject(Operation.Describe, resolved), cancellation);
 
     public async ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         AuthorizeReferences(schema);
-        return await registry.FindAsync(subject, schema, normalize, resolved => AuthorizeSubject(Operation.Describe, resolved), cancellation);
+        return await registry.FindAsync(
+            subject, schema, normalize, resolved => AuthorizeSubject(Operation.Describe, resolved), cancellation);
     }
 
     public async ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         AuthorizeReferences(schema);
-        return await registry.RegisterAsync(subject, schema, normalize, resolved => AuthorizeSubject(Operation.Write, resolved), cancellation);
+        return await registry.RegisterAsync(
+            subject, schema, normalize, resolved => AuthorizeSubject(Operation.Write, resolved), cancellation);
     }
 
     public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) =>

@@ -12,12 +12,12 @@ using Milena.Schemas;
 namespace Milena.SchemaRegistry;
 
 /// <summary>
-/// The schemas of a cluster, for use within this process. It has the same state and rules as every <see cref="RegistryServer"/> on the
-/// cluster, and needs no server.
+/// The schemas of a cluster, for use within this process. It has the same state and rules as every
+/// <see cref="RegistryServer"/> on the cluster, and needs no server.
 /// </summary>
 /// <remarks>
-/// Calls wait until <see cref="Open"/> was called and the topic is read. A schema that was requested before is returned synchronously, and in the
-/// default context without an allocation. The first registration creates the topic.
+/// Calls wait until <see cref="Open"/> was called and the topic is read. A schema that was requested before is returned
+/// synchronously, and in the default context without an allocation. The first registration creates the topic.
 /// </remarks>
 public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 {
@@ -46,7 +46,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     /// <param name="client">The cluster's client. The caller disposes it after the registry.</param>
     public void Open(MilenaClient client) => Log.Open(client, createTopic: false);
 
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default)
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default)
     {
         var context = subject is null ? SubjectName.DefaultContext : SubjectName.ContextOf(subject);
         var key = new ContextId(context, id);
@@ -69,7 +70,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         return new ValueTask<RegisteredSchema>(ReadSchemaAsync(guid, cancellation));
     }
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) =>
         GetVersionAsync(subject, version, null, cancellation);
 
     public ValueTask<RegisteredSchema> FindAsync(
@@ -80,60 +82,79 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
         RegisterAsync(subject, schema, normalize, null, cancellation);
 
-    public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) => DeleteSubjectAsync(subject, null, cancellation);
+    public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) =>
+        DeleteSubjectAsync(subject, null, cancellation);
 
     /// <summary>A view of the registry that allows an authenticated client only what it may do over HTTP.</summary>
     public ISchemaRegistry For(HttpCaller caller) => new GuardedRegistry(this, caller);
 
-    /// <param name="check">Called with the subject after aliases are resolved, and throws if it may not be used; null to allow all.</param>
-    internal async ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version, Action<string>? check, CancellationToken cancellation) =>
+    /// <param name="check">
+    /// Called with the subject after aliases are resolved, and throws if it may not be used; null to allow all.
+    /// </param>
+    internal async ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version, Action<string>? check, CancellationToken cancellation) =>
         await TranslateErrorsAsync(
             async () =>
             {
                 var state = await Log.ReadAsync(cancellation);
                 var resolvedSubject = ResolveAndAuthorize(state, subject, check);
                 var number = version ?? VersionNumber.Latest;
-                return ToRegisteredSchema(state, VersionNumber.Find(state, resolvedSubject, number, withDeleted: false));
+                return ToRegisteredSchema(
+                    state, VersionNumber.Find(state, resolvedSubject, number, withDeleted: false));
             },
             cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
     internal async ValueTask<RegisteredSchema> FindAsync(
-        string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) =>
+        string subject,
+        SchemaDefinition schema,
+        bool normalize,
+        Action<string>? check,
+        CancellationToken cancellation) =>
         await TranslateErrorsAsync(
             async () =>
             {
                 var state = await Log.ReadAsync(cancellation);
                 var resolvedSubject = ResolveAndAuthorize(state, subject, check);
                 var request = SchemaRequest.Of(schema);
-                var version = Registration.GetVersionBySchema(state, resolvedSubject, request, normalize, withDeleted: false);
+                var version = Registration.GetVersionBySchema(
+                    state, resolvedSubject, request, normalize, withDeleted: false);
                 return ToRegisteredSchema(state, version);
             },
             cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
     internal async ValueTask<RegisteredSchema> RegisterAsync(
-        string subject, SchemaDefinition schema, bool normalize, Action<string>? check, CancellationToken cancellation) =>
+        string subject,
+        SchemaDefinition schema,
+        bool normalize,
+        Action<string>? check,
+        CancellationToken cancellation) =>
         await TranslateErrorsAsync(
             async () =>
             {
                 var request = SchemaRequest.Of(schema);
                 var version = await Log.RegisterAsync(
-                    state => Registration.Register(state, ResolveAndAuthorize(state, subject, check), request, normalize), cancellation);
+                    state =>
+                        Registration.Register(state, ResolveAndAuthorize(state, subject, check), request, normalize),
+                    cancellation);
                 var newest = Log.State;
-                return ToRegisteredSchema(newest, newest.VersionsOf(version.Subject).GetValueOrDefault(version.Version, version));
+                return ToRegisteredSchema(
+                    newest, newest.VersionsOf(version.Subject).GetValueOrDefault(version.Version, version));
             },
             cancellation);
 
     /// <inheritdoc cref="GetVersionAsync(string, int?, Action{string}?, CancellationToken)" path="/param"/>
-    internal async ValueTask DeleteSubjectAsync(string subject, Action<string>? check, CancellationToken cancellation) => await TranslateErrorsAsync(
+    internal async ValueTask DeleteSubjectAsync(
+        string subject, Action<string>? check, CancellationToken cancellation) => await TranslateErrorsAsync(
         async () =>
         {
             IReadOnlyList<int>? earlierAttempt = null;
             return await Log.WriteAsync(
                 state =>
                 {
-                    var change = Deletion.DeleteSubject(state, ResolveAndAuthorize(state, subject, check), permanent: false, earlierAttempt);
+                    var change = Deletion.DeleteSubject(
+                        state, ResolveAndAuthorize(state, subject, check), permanent: false, earlierAttempt);
                     earlierAttempt = change.Result;
                     return change;
                 },
@@ -164,8 +185,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether a version of a subject in the default context has the schema that a record names, as far as this registry has read.
-    /// Deleted versions do not count.
+    /// Whether a version of a subject in the default context has the schema that a record names, as far as this
+    /// registry has read. Deleted versions do not count.
     /// </summary>
     public bool Has(string subject, SchemaFrame frame)
     {
@@ -202,7 +223,10 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         _ => null,
     };
 
-    /// <summary>The cached response for an id. It is attached to the version, so it is freed when the schema is permanently deleted.</summary>
+    /// <summary>
+    /// The cached response for an id. It is attached to the version, so it is freed when the schema is permanently
+    /// deleted.
+    /// </summary>
     private RegisteredSchema? FindCachedResponse(RegistryState state, ContextId key)
     {
         if (state.ById.TryGetValue(key, out var versions) && _responses.TryGetValue(versions[0], out var cached))
@@ -225,11 +249,18 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
             cancellation);
 
     private Task<RegisteredSchema> ReadSchemaAsync(Guid guid, CancellationToken cancellation) =>
-        ReadSchemaAsync(state => state.FindId(guid), () => Log.ReadWithAsync(guid, cancellation), () => RegistryErrors.SchemaNotFound(guid), cancellation);
+        ReadSchemaAsync(
+            state => state.FindId(guid),
+            () => Log.ReadWithAsync(guid, cancellation),
+            () => RegistryErrors.SchemaNotFound(guid),
+            cancellation);
 
     /// <summary>Responds from memory if the schema is known, because the schema of an id never changes.</summary>
     private Task<RegisteredSchema> ReadSchemaAsync(
-        Func<RegistryState, ContextId?> findId, Func<Task<RegistryState>> readNewest, Func<Exception> notFound, CancellationToken cancellation) =>
+        Func<RegistryState, ContextId?> findId,
+        Func<Task<RegistryState>> readNewest,
+        Func<Exception> notFound,
+        CancellationToken cancellation) =>
         TranslateErrorsAsync(
             async () =>
             {

@@ -9,7 +9,8 @@ internal static class RegistryErrors
 {
     public const int InvalidSchemaCode = 42201;
 
-    public static RejectedException SubjectNotFound(string subject) => new(40401, $"No schema is registered under the subject '{subject}'.");
+    public static RejectedException SubjectNotFound(string subject) =>
+        new(40401, $"No schema is registered under the subject '{subject}'.");
 
     public static RejectedException VersionNotFound(int version) =>
         new(40402, $"The subject has no version {version}. Its /versions lists them, with deleted=true also the soft deleted ones.");
@@ -17,10 +18,12 @@ internal static class RegistryErrors
     public static RejectedException SchemaNotInSubject(string subject) =>
         new(40403, $"No version of the subject '{subject}' has this schema. Register it first.");
 
-    public static RejectedException SchemaNotFound(int id) => new(40403, $"No schema has the id {id} in this registry.");
+    public static RejectedException SchemaNotFound(int id) =>
+        new(40403, $"No schema has the id {id} in this registry.");
 
     /// <param name="guid">As the client wrote it.</param>
-    public static RejectedException SchemaNotFound(string guid) => new(40403, $"No schema has the GUID {guid} in this registry.");
+    public static RejectedException SchemaNotFound(string guid) =>
+        new(40403, $"No schema has the GUID {guid} in this registry.");
 
     public static RejectedException SchemaNotFound(Guid guid) => SchemaNotFound(guid.ToString());
 
@@ -48,7 +51,8 @@ internal static class RegistryErrors
             40901,
             $"The subject \"{subject}\" refuses the schema as incompatible with its versions, details: [{string.Join(", ", problems)}]");
 
-    public static RejectedException InvalidSchema(string reason, Exception? cause = null) => new(InvalidSchemaCode, reason, cause);
+    public static RejectedException InvalidSchema(string reason, Exception? cause = null) =>
+        new(InvalidSchemaCode, reason, cause);
 
     public static RejectedException InvalidVersion(string version) =>
         new(42202, $"'{version}' is no version. Give a number from 1 to {int.MaxValue}, or \"latest\".");
@@ -57,7 +61,8 @@ internal static class RegistryErrors
         42203,
         $"'{level}' is no compatibility level. Give NONE, or BACKWARD, FORWARD or FULL, each with or without _TRANSITIVE.");
 
-    public static RejectedException InvalidPolicy(string policy) => new(42203, $"'{policy}' is no compatibility policy. Give STRICT or LENIENT.");
+    public static RejectedException InvalidPolicy(string policy) =>
+        new(42203, $"'{policy}' is no compatibility policy. Give STRICT or LENIENT.");
 
     public static RejectedException InvalidMode(string reason) => new(42204, reason);
 
@@ -72,7 +77,8 @@ internal static class RegistryErrors
     public static RejectedException ReferenceExists(string subject, int version) =>
         new(42206, $"Other schemas refer to version {version} of '{subject}'. Delete them first: its /referencedby lists them.");
 
-    public static RejectedException InvalidSubject(string subject) => new(42208, $"'{subject}' cannot be the name of a subject.");
+    public static RejectedException InvalidSubject(string subject) =>
+        new(42208, $"'{subject}' cannot be the name of a subject.");
 
     /// <param name="maxBytes">The size limit of a record, which holds the schema as JSON.</param>
     public static RejectedException SchemaTooLarge(int maxBytes, Exception cause) =>
@@ -81,22 +87,28 @@ internal static class RegistryErrors
             $"The schema is too large: with its references, metadata and rules it may have {maxBytes} bytes",
             cause);
 
-    public static RejectedException StoreFailed(Exception cause) => new(50001, $"The registry's topic cannot be used: {cause.Message}", cause);
+    public static RejectedException StoreFailed(Exception cause) =>
+        new(50001, $"The registry's topic cannot be used: {cause.Message}", cause);
 
-    public static RejectedException TimedOut(Exception cause) => new(50002, $"The operation timed out: {cause.Message}", cause);
+    public static RejectedException TimedOut(Exception cause) =>
+        new(50002, $"The operation timed out: {cause.Message}", cause);
 
     public static RejectedException SourceNotAsked(string reason) =>
         new(50003, $"The schema is not here, and the registry of a mirror's source, which may have it, cannot be asked. {reason}");
 
     public static RejectedException InvalidRules(string reason) => new(42210, reason);
 
-    public static RejectedException ContextNotEmpty(string context) => new(42211, $"The context '{context}' still has subjects. Delete them first.");
+    public static RejectedException ContextNotEmpty(string context) =>
+        new(42211, $"The context '{context}' still has subjects. Delete them first.");
 
-    public static RejectedException Malformed(string reason, Exception? cause = null) => new(400, $"The request cannot be read: {reason}", cause);
+    public static RejectedException Malformed(string reason, Exception? cause = null) =>
+        new(400, $"The request cannot be read: {reason}", cause);
 
     public static RejectedException Unsupported(string what) => new(501, $"This registry does not serve {what}.");
 
-    /// <summary>The API error for an exception; null if it comes neither from the request nor from the cluster.</summary>
+    /// <summary>
+    /// The API error for an exception; null if it comes neither from the request nor from the cluster.
+    /// </summary>
     public static RejectedException? FromException(Exception failure) => failure switch
     {
         RejectedException rejected => rejected,

@@ -11,7 +11,8 @@ namespace Milena.SchemaRegistry;
 
 /// <summary>A schema registry on any Kafka-compatible cluster, with the HTTP interface of Confluent's.</summary>
 /// <remarks>
-/// It accepts requests at once, and serves them when it has read its topic. Any number of registries may run on one cluster, and all may write.
+/// It accepts requests at once, and serves them when it has read its topic. Any number of registries may run on one
+/// cluster, and all may write.
 /// </remarks>
 public sealed class RegistryServer : IAsyncDisposable
 {
@@ -37,7 +38,9 @@ public sealed class RegistryServer : IAsyncDisposable
     /// <summary>The registry for use within this process. It lives as long as the server.</summary>
     public ISchemaRegistry Schemas => _registry;
 
-    /// <summary>How many subjects and different schemas there are, as far as this registry has read. Deleted ones do not count.</summary>
+    /// <summary>
+    /// How many subjects and different schemas there are, as far as this registry has read. Deleted ones do not count.
+    /// </summary>
     public (int Subjects, int Schemas) Count()
     {
         var state = _registry.Log.State;
@@ -56,13 +59,18 @@ public sealed class RegistryServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="RegistryOptions.WriteTimeout"/>.</summary>
+    /// <summary>
+    /// Binds the address. Requests wait until <see cref="Open"/>, for no longer than
+    /// <see cref="RegistryOptions.WriteTimeout"/>.
+    /// </summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
-    public static async Task<RegistryServer> BindAsync(IPEndPoint listen, RegistryOptions? options = null, ILoggerFactory? logs = null)
+    public static async Task<RegistryServer> BindAsync(
+        IPEndPoint listen, RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
         logs ??= NullLoggerFactory.Instance;
         var registry = new LocalRegistry(options, logs);
-        return new RegistryServer(registry, await StartHostAsync(listen, registry, logs, security: null), ownsRegistry: true);
+        return new RegistryServer(
+            registry, await StartHostAsync(listen, registry, logs, security: null), ownsRegistry: true);
     }
 
     /// <summary>Serves a registry that this process has already.</summary>
@@ -70,7 +78,8 @@ public sealed class RegistryServer : IAsyncDisposable
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<RegistryServer> StartAsync(
         IPEndPoint listen, LocalRegistry registry, ILoggerFactory? logs = null, HttpSecurity? security = null) =>
-        new(registry, await StartHostAsync(listen, registry, logs ?? NullLoggerFactory.Instance, security), ownsRegistry: false);
+        new(registry, await StartHostAsync(
+            listen, registry, logs ?? NullLoggerFactory.Instance, security), ownsRegistry: false);
 
     /// <summary>Reads the topic, which is created where there is none, and then serves requests. Called once.</summary>
     /// <inheritdoc cref="StartAsync" path="/param[@name='client']"/>
@@ -85,8 +94,13 @@ public sealed class RegistryServer : IAsyncDisposable
         }
     }
 
-    private static Task<HttpHost> StartHostAsync(IPEndPoint listen, LocalRegistry registry, ILoggerFactory logs, HttpSecurity? security) =>
-        HttpHost.StartAsync(listen, new HttpApi("schema registry", MediaTypes, routes => MapEndpoints(routes, registry)), logs, security: security);
+    private static Task<HttpHost> StartHostAsync(
+        IPEndPoint listen, LocalRegistry registry, ILoggerFactory logs, HttpSecurity? security) =>
+        HttpHost.StartAsync(
+            listen,
+            new HttpApi("schema registry", MediaTypes, routes => MapEndpoints(routes, registry)),
+            logs,
+            security: security);
 
     private static void MapEndpoints(IEndpointRouteBuilder endpoints, LocalRegistry registry)
     {

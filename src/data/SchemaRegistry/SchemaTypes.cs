@@ -23,5 +23,6 @@ internal static class SchemaTypes
     }
 
     /// <summary>The type's name in records and responses; null for Avro, which is omitted there.</summary>
-    public static string? GetStoredName(SchemaFormat format) => format == SchemaFormat.Avro ? null : Formats.First(pair => pair.Value == format).Key;
+    public static string? GetStoredName(SchemaFormat format) =>
+        format == SchemaFormat.Avro ? null : Formats.First(pair => pair.Value == format).Key;
 }

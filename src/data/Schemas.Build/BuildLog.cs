@@ -24,7 +24,8 @@ internal sealed class BuildLog(TextWriter output)
         WriteDiagnostic("error", finding, $"{file}({line})", text);
     }
 
-    public void Warning(Finding finding, string file, string text) => WriteDiagnostic("warning", finding, $"{file}(1)", text);
+    public void Warning(Finding finding, string file, string text) =>
+        WriteDiagnostic("warning", finding, $"{file}(1)", text);
 
     public void Message(string text) => output.WriteLine(text);
 

@@ -13,9 +13,14 @@ Console.OutputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false
 var build = new SchemaBuild(Path.GetFullPath(args[0]), SchemaItem.ReadList(args[1]), Console.Out)
 {
     RegistryUrls = ReadVariable("MILENA_SCHEMA_REGISTRY"),
-    RegistryOptions = new SchemaRegistryOptions { BasicAuth = ReadVariable("MILENA_REGISTRY_LOGIN"), BearerToken = ReadVariable("MILENA_REGISTRY_TOKEN") },
+    RegistryOptions = new SchemaRegistryOptions
+    {
+        BasicAuth = ReadVariable("MILENA_REGISTRY_LOGIN"),
+        BearerToken = ReadVariable("MILENA_REGISTRY_TOKEN"),
+    },
 };
 var hasSucceeded = args[2] == "check" ? await build.CheckAsync(codeFile: args[3]) : await build.ReleaseAsync();
 return hasSucceeded ? 0 : 1;
 
-static string? ReadVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+static string? ReadVariable(string name) =>
+    Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;

@@ -10,7 +10,8 @@ namespace Milena.Schemas.Build;
 internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items, TextWriter output)
 {
     private readonly BuildLog _log = new(output);
-    private readonly Dictionary<string, SchemaItem> _items = items.DistinctBy(item => item.Path).ToDictionary(item => item.Path);
+    private readonly Dictionary<string, SchemaItem> _items = items.DistinctBy(item => item.Path)
+        .ToDictionary(item => item.Path);
 
     /// <summary>The registry to compare the schemas with; null for none.</summary>
     public string? RegistryUrls { get; init; }
@@ -80,13 +81,19 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
         {
             if (Level.Parse(item.Compatibility) is null)
             {
-                _log.Error(Finding.WrongSetting, item.Path, $"Compatibility is '{item.Compatibility}'. It may be {Level.Names}.");
+                _log.Error(
+                    Finding.WrongSetting,
+                    item.Path,
+                    $"Compatibility is '{item.Compatibility}'. It may be {Level.Names}.");
             }
 
             var name = SchemaFile.GetRelativeName(folder, item.Path);
             if (name.StartsWith("../", StringComparison.Ordinal) || Path.IsPathRooted(name))
             {
-                _log.Error(Finding.WrongSetting, item.Path, $"The file is not within {folder}. Move it there, or set MilenaSchemaFolder.");
+                _log.Error(
+                    Finding.WrongSetting,
+                    item.Path,
+                    $"The file is not within {folder}. Move it there, or set MilenaSchemaFolder.");
             }
         }
 

@@ -8,8 +8,11 @@ namespace Milena.Schemas.Build;
 internal sealed partial record SchemaFile(string Path, string Name, string Text, ParsedSchema Schema)
 {
     /// <summary>Parses files that may refer to each other. A file with an error is reported and left out.</summary>
-    /// <param name="isReleased">Whether the files are earlier versions, which are read as leniently as registered schemas.</param>
-    public static IReadOnlyList<SchemaFile> ReadAll(string folder, IEnumerable<string> paths, bool isReleased, BuildLog log)
+    /// <param name="isReleased">
+    /// Whether the files are earlier versions, which are read as leniently as registered schemas.
+    /// </param>
+    public static IReadOnlyList<SchemaFile> ReadAll(
+        string folder, IEnumerable<string> paths, bool isReleased, BuildLog log)
     {
         var files = new List<SchemaFile>();
         var pendingPaths = paths.Order(StringComparer.Ordinal).ToList();
@@ -45,7 +48,8 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
         return files;
     }
 
-    public static string GetRelativeName(string folder, string path) => System.IO.Path.GetRelativePath(folder, path).Replace('\\', '/');
+    public static string GetRelativeName(string folder, string path) =>
+        System.IO.Path.GetRelativePath(folder, path).Replace('\\', '/');
 
     /// <returns>Null for a file that is no schema.</returns>
     public static SchemaFormat? DetectFormat(string path) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
@@ -58,11 +62,13 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
 
     /// <param name="place">A path as in the messages of registries.</param>
     /// <returns>Counted from 1.</returns>
-    public int FindLineNumber(string place) => (SchemaLocator.FindLine(Schema.Format == SchemaFormat.Protobuf, Text, place) ?? 0) + 1;
+    public int FindLineNumber(string place) =>
+        (SchemaLocator.FindLine(Schema.Format == SchemaFormat.Protobuf, Text, place) ?? 0) + 1;
 
     private static SchemaFile ParseFile(string path, string name, List<SchemaFile> parsedFiles, bool isReleased)
     {
-        var format = DetectFormat(path) ?? throw new InvalidSchemaException("The name of a schema's file ends in .avsc, .proto or .json.");
+        var format = DetectFormat(path)
+            ?? throw new InvalidSchemaException("The name of a schema's file ends in .avsc, .proto or .json.");
         var text = ReadNormalizedText(path);
         var references = parsedFiles
             .Where(file => file.Schema.Format == format)
@@ -90,7 +96,8 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
     }
 
     // Line endings differ between checkouts of the same file, and mean nothing in any format.
-    private static string ReadNormalizedText(string path) => SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
+    private static string ReadNormalizedText(string path) =>
+        SchemaText.Decode(File.ReadAllBytes(path)).ReplaceLineEndings("\n");
 
     private static int FindErrorLineNumber(string path, string error)
     {
@@ -106,7 +113,8 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
         }
 
         var isProtobuf = DetectFormat(path) == SchemaFormat.Protobuf;
-        var lineIndex = SchemaLocator.FindLine(isProtobuf, ReadNormalizedText(path), location.Groups["path"].Value) ?? 0;
+        var lineIndex = SchemaLocator.FindLine(isProtobuf, ReadNormalizedText(path), location.Groups["path"].Value)
+            ?? 0;
         return lineIndex + 1;
     }
 

@@ -12,7 +12,9 @@ internal sealed class CelRule
     public CelRule(SchemaRule rule, SchemaRules rules)
     {
         var text = rule.Expr ?? throw new CelException("The rule has no expression.");
-        var end = rules.ParameterOf(rule, IgnoreGuard) is "true" or "True" ? -1 : text.IndexOf(';', StringComparison.Ordinal);
+        var end = rules.ParameterOf(rule, IgnoreGuard) is "true" or "True"
+            ? -1
+            : text.IndexOf(';', StringComparison.Ordinal);
         _guard = end < 0 || string.IsNullOrWhiteSpace(text[..end]) ? null : CelParser.Parse(text[..end]);
         _body = CelParser.Parse(text[(end + 1)..]);
     }

@@ -2,7 +2,10 @@ using System.Buffers;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Converts data from one version of a subject to another, with the migration rules of the versions in between. Thread-safe.</summary>
+/// <summary>
+/// Converts data from one version of a subject to another, with the migration rules of the versions in between.
+/// Thread-safe.
+/// </summary>
 public sealed class DataMigration
 {
     private readonly RegisteredSchema _writer;
@@ -10,7 +13,8 @@ public sealed class DataMigration
     private readonly IReadOnlyList<RuleSequence> _steps;
 
     /// <summary>
-    /// Avro only: reads the data with the target schema if no migration rule applies. Lazy, because creating it compares the two schemas.
+    /// Avro only: reads the data with the target schema if no migration rule applies. Lazy, because creating it
+    /// compares the two schemas.
     /// </summary>
     private readonly Lazy<IJsonReader> _asNewer;
 
@@ -23,8 +27,12 @@ public sealed class DataMigration
     }
 
     /// <summary>Collects the migration rules between versions of a schema.</summary>
-    /// <param name="versions">Consecutive versions from the data's own to the target version, in ascending or descending order.</param>
-    /// <returns>Null if no rule applies, so that the data can be read with the schema that it was written with.</returns>
+    /// <param name="versions">
+    /// Consecutive versions from the data's own to the target version, in ascending or descending order.
+    /// </param>
+    /// <returns>
+    /// Null if no rule applies, so that the data can be read with the schema that it was written with.
+    /// </returns>
     public static DataMigration? Of(IReadOnlyList<RegisteredSchema> versions)
     {
         var steps = new List<RuleSequence>();
@@ -46,7 +54,8 @@ public sealed class DataMigration
             }
         }
 
-        // The target version's read rules refer to its own fields, so they need converted data even without migration rules.
+        // The target version's read rules refer to its own fields, so they need converted data even without migration
+        // rules.
         var isRead = versions.Count > 1 && DataRules.Of(versions[^1], RuleMode.Read) is not null;
         return steps.Count == 0 && !isRead ? null : new DataMigration(versions[0], versions[^1], steps);
     }
@@ -65,11 +74,15 @@ public sealed class DataMigration
     /// <summary>Brings data to the target version.</summary>
     /// <param name="messageIndexes">Protobuf only: the indexes of the message type in the schema's file.</param>
     /// <param name="passed">
-    /// The name of a rule to skip, because the record has already failed it. Records in dead letter topics have it in a header.
+    /// The name of a rule to skip, because the record has already failed it. Records in dead letter topics have it in a
+    /// header.
     /// </param>
     /// <exception cref="RuleException">A rule rejects the data, or cannot be run.</exception>
-    /// <exception cref="FormatException">The data does not fit its own schema, or the result of the rules does not fit the target schema.</exception>
-    public ReadOnlyMemory<byte> Run(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes = null, string? passed = null)
+    /// <exception cref="FormatException">
+    /// The data does not fit its own schema, or the result of the rules does not fit the target schema.
+    /// </exception>
+    public ReadOnlyMemory<byte> Run(
+        ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes = null, string? passed = null)
     {
         RuleBudget.Begin();
         var migrated = new ArrayBufferWriter<byte>(data.Length);
@@ -78,8 +91,8 @@ public sealed class DataMigration
         {
             if (_writer.Schema is not AvroSchema)
             {
-                // JSON and Protobuf data identifies its own fields. Leave it unchanged, so that it is not validated against a schema that its writer
-                // did not know, and gets no additional fields.
+                // JSON and Protobuf data identifies its own fields. Leave it unchanged, so that it is not validated
+                // against a schema that its writer did not know, and gets no additional fields.
                 return data;
             }
 
@@ -98,7 +111,9 @@ public sealed class DataMigration
         return migrated.WrittenMemory;
     }
 
-    /// <summary>Reads the data with Avro's schema resolution, as a consumer does that knows only the target version.</summary>
+    /// <summary>
+    /// Reads the data with Avro's schema resolution, as a consumer does that knows only the target version.
+    /// </summary>
     private object? ReadAsNewer(ReadOnlySpan<byte> data)
     {
         using var document = DataValues.ReadJson(_asNewer.Value, data);

@@ -7,7 +7,9 @@ using System.Text.Json;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Runs a schema's data rules, in the same order and with the same meaning as Confluent's clients. Thread-safe.</summary>
+/// <summary>
+/// Runs a schema's data rules, in the same order and with the same meaning as Confluent's clients. Thread-safe.
+/// </summary>
 public sealed class DataRules
 {
     private const string Hidden = "<REDACTED>";
@@ -46,7 +48,8 @@ public sealed class DataRules
             return null;
         }
 
-        return Cache.GetOrCreateValue(schema.Rules).GetOrAdd(mode, static (mode, schema) => Select(schema, mode, _ => true), schema);
+        return Cache.GetOrCreateValue(schema.Rules)
+            .GetOrAdd(mode, static (mode, schema) => Select(schema, mode, _ => true), schema);
     }
 
     /// <summary>Gets some of a schema's rules, without caching them.</summary>
@@ -66,15 +69,20 @@ public sealed class DataRules
     }
 
     /// <summary>Refuses to write with a version that lacks the encryption of the subject's newest version.</summary>
-    /// <remarks>For writers that look up the version of their own schema. A registration is checked by the registry.</remarks>
-    /// <exception cref="InvalidSchemaException">The newest version encrypts, and this one lacks the rule or a tag.</exception>
+    /// <remarks>
+    /// For writers that look up the version of their own schema. A registration is checked by the registry.
+    /// </remarks>
+    /// <exception cref="InvalidSchemaException">
+    /// The newest version encrypts, and this one lacks the rule or a tag.
+    /// </exception>
     /// <exception cref="RegistryException">The registry does not respond.</exception>
     public static async Task RequireEncryptionKeptAsync(
         ISchemaRegistry registry, string subject, RegisteredSchema found, CancellationToken cancellation = default)
     {
         var newest = await registry.GetVersionAsync(subject, cancellation: cancellation).ConfigureAwait(false);
         // The newest version may come from a cache, and be older than the one that was found.
-        if (!(found.Version > newest.Version) && newest.Rules?.FindLostEncryption(newest.Schema, found.Rules, found.Schema) is not null)
+        if (!(found.Version > newest.Version)
+            && newest.Rules?.FindLostEncryption(newest.Schema, found.Rules, found.Schema) is not null)
         {
             throw new InvalidSchemaException(
                 $"Version {newest.Version} of '{subject}' encrypts data, and version {found.Version} would write it in clear. "
@@ -85,16 +93,19 @@ public sealed class DataRules
     /// <summary>Runs the rules on the data of one record, without the frame that names its schema.</summary>
     /// <param name="messageIndexes">Protobuf only: the indexes of the message type in the schema's file.</param>
     /// <param name="passed">
-    /// The name of a rule to skip, because the record has already failed it. Records in dead letter topics have it in a header.
+    /// The name of a rule to skip, because the record has already failed it. Records in dead letter topics have it in a
+    /// header.
     /// </param>
     /// <returns>The transformed data; the same bytes if no rule transforms it.</returns>
     /// <exception cref="RuleException">A rule rejects the record, or cannot be run.</exception>
     /// <exception cref="FormatException">The bytes do not fit the schema.</exception>
-    public ReadOnlyMemory<byte> Run(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes = null, string? passed = null) =>
+    public ReadOnlyMemory<byte> Run(
+        ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes = null, string? passed = null) =>
         Run(data, messageIndexes, passed, keys: null);
 
     /// <summary>As the public method, with the keys for rules that encrypt.</summary>
-    internal ReadOnlyMemory<byte> Run(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, string? passed, IDataKeys? keys)
+    internal ReadOnlyMemory<byte> Run(
+        ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, string? passed, IDataKeys? keys)
     {
         if (_mode == RuleMode.Write)
         {
@@ -121,7 +132,8 @@ public sealed class DataRules
         return (byte[])result!;
     }
 
-    private ReadOnlyMemory<byte> RunOnValue(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, string? passed, IDataKeys? keys)
+    private ReadOnlyMemory<byte> RunOnValue(
+        ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, string? passed, IDataKeys? keys)
     {
         if (_rules.IsEmpty)
         {
@@ -151,7 +163,9 @@ public sealed class DataRules
         try
         {
             values.Write(result, changed);
-            return _rules.Rebuilding is null ? values.KeepUnknown(data.Span, changed.WrittenMemory) : changed.WrittenMemory;
+            return _rules.Rebuilding is null
+                ? values.KeepUnknown(data.Span, changed.WrittenMemory)
+                : changed.WrittenMemory;
         }
         catch (FormatException e)
         {
@@ -159,8 +173,13 @@ public sealed class DataRules
         }
     }
 
-    /// <summary>Converts a rejected record to JSON for a dead letter topic. Fields that a rule would have encrypted are redacted.</summary>
-    /// <remarks>The whole record is redacted if a secret field cannot hold that text, or if a rule encrypts all of it.</remarks>
+    /// <summary>
+    /// Converts a rejected record to JSON for a dead letter topic. Fields that a rule would have encrypted are
+    /// redacted.
+    /// </summary>
+    /// <remarks>
+    /// The whole record is redacted if a secret field cannot hold that text, or if a rule encrypts all of it.
+    /// </remarks>
     /// <exception cref="FormatException">The bytes do not fit the schema.</exception>
     internal byte[] Describe(ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes)
     {
@@ -171,7 +190,8 @@ public sealed class DataRules
             var hidesAll = !_payload.IsEmpty;
             var hidden = values.ChangeFields(values.Read(data.Span), (place, value) =>
             {
-                var isSecret = value is not null && _schema.Rules.Encrypting.Any(rule => EncryptionRule.AppliesToField(rule, _schema.Rules, place));
+                var isSecret = value is not null
+                    && _schema.Rules.Encrypting.Any(rule => EncryptionRule.AppliesToField(rule, _schema.Rules, place));
                 hidesAll |= isSecret && place.TypeName is not ("STRING" or "BYTES");
                 return place.TypeName switch
                 {
@@ -191,7 +211,8 @@ public sealed class DataRules
         }
 
         var text = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        using (var json =
+            new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
         {
             _schema.Schema.CreateJsonCodec(messageIndexes).Read(data.Span, json);
         }

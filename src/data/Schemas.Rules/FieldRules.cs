@@ -5,7 +5,10 @@ namespace Milena.Schemas.Rules;
 /// <summary>Is called for a value that has rules in the text of its schema.</summary>
 internal delegate void FieldCheck(IEnumerable<FieldRule> rules, object value, string path);
 
-/// <summary>Checks data against the conditions that stand at the records and fields of a schema (<c>confluent:rules</c>). Thread-safe.</summary>
+/// <summary>
+/// Checks data against the conditions that stand at the records and fields of a schema (<c>confluent:rules</c>).
+/// Thread-safe.
+/// </summary>
 internal sealed class FieldRules(ParsedSchema schema, IReadOnlyList<int>? messageIndexes)
 {
     private readonly DataValues _values = DataValues.Of(schema, messageIndexes);
@@ -28,7 +31,8 @@ internal sealed class FieldRules(ParsedSchema schema, IReadOnlyList<int>? messag
                 if (FindProblem(rule, new CelScope("this", value, now)) is { } problem)
                 {
                     var failed = new SchemaRule(
-                        rule.Name ?? "unnamed", rule.Doc, RuleKind.Condition, RuleMode.Write, "CEL", [], new Dictionary<string, string>(), rule.Expr,
+                        rule.Name ?? "unnamed", rule.Doc, RuleKind.Condition, RuleMode.Write, "CEL", [],
+                        new Dictionary<string, string>(), rule.Expr,
                         OnSuccess: null, OnFailure: null, Disabled: false);
                     throw new RuleException(failed, RuleMode.Write, $"{path}: {problem}");
                 }

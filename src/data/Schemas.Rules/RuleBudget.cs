@@ -1,13 +1,14 @@
 namespace Milena.Schemas.Rules;
 
 /// <summary>
-/// Limits the work and memory of the rule that runs on this thread. Any user with the right to register a schema can write an expression, and even a
-/// short one could exhaust a node.
+/// Limits the work and memory of the rule that runs on this thread. Any user with the right to register a schema can
+/// write an expression, and even a short one could exhaust a node.
 /// </summary>
 internal static class RuleBudget
 {
     /// <summary>
-    /// The budget in units. An evaluation step, an item or 8 characters cost one unit, which allows a few seconds and a few hundred MB.
+    /// The budget in units. An evaluation step, an item or 8 characters cost one unit, which allows a few seconds and a
+    /// few hundred MB.
     /// </summary>
     public const long MaxUnits = 20_000_000;
 

@@ -1,6 +1,8 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>A rule of the schema rejects a record, or could not be run. The message names the rule and its expression.</summary>
+/// <summary>
+/// A rule of the schema rejects a record, or could not be run. The message names the rule and its expression.
+/// </summary>
 public sealed class RuleException : FormatException
 {
     internal RuleException(SchemaRule rule, RuleMode mode, string problem, Exception? inner = null)
@@ -18,7 +20,8 @@ public sealed class RuleException : FormatException
     public RuleMode Mode { get; }
 
     /// <summary>
-    /// Completes when the record is in the dead letter topic, and fails if it cannot be written there. Null unless the rule's action is DLQ.
+    /// Completes when the record is in the dead letter topic, and fails if it cannot be written there. Null unless the
+    /// rule's action is DLQ.
     /// </summary>
     public Task? DeadLetter { get; internal set; }
 

@@ -11,36 +11,55 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     private static readonly string[] Scalars = ["STRING", "BYTES", "INT", "LONG", "FLOAT", "DOUBLE", "BOOLEAN", "NULL"];
 
     private readonly Lazy<CelRule>[] _expressions =
-        [.. rules.Select(rule => new Lazy<CelRule>(() => new CelRule(rule, set), LazyThreadSafetyMode.PublicationOnly))];
+        [
+            .. rules.Select(
+                rule => new Lazy<CelRule>(() => new CelRule(rule, set), LazyThreadSafetyMode.PublicationOnly)),
+        ];
     private readonly Lazy<JsonataNode>[] _queries =
-        [.. rules.Select(rule => new Lazy<JsonataNode>(() => JsonataParser.Parse(rule.Expr ?? ""), LazyThreadSafetyMode.PublicationOnly))];
+        [
+            .. rules.Select(
+                rule => new Lazy<JsonataNode>(
+                    () => JsonataParser.Parse(rule.Expr ?? ""), LazyThreadSafetyMode.PublicationOnly)),
+        ];
 
     private readonly Lazy<EncryptionRule>[] _encryptions =
-        [.. rules.Select(rule => new Lazy<EncryptionRule>(() => new EncryptionRule(rule, set, mode), LazyThreadSafetyMode.PublicationOnly))];
+        [
+            .. rules.Select(
+                rule => new Lazy<EncryptionRule>(
+                    () => new EncryptionRule(rule, set, mode), LazyThreadSafetyMode.PublicationOnly)),
+        ];
 
     public bool IsEmpty => rules.Count == 0;
 
     /// <summary>The first transform that gives a whole new value; null if all change single fields.</summary>
-    public SchemaRule? Rebuilding { get; } = rules.FirstOrDefault(rule => rule.Kind == RuleKind.Transform && rule.Type is ("CEL" or "JSONATA"));
+    public SchemaRule? Rebuilding { get; } = rules.FirstOrDefault(
+        rule => rule.Kind == RuleKind.Transform && rule.Type is ("CEL" or "JSONATA"));
 
-    /// <summary>The key of each rule that encrypts; null for a rule whose key depends on the record, or which cannot be run.</summary>
-    public IEnumerable<KeyName?> Keys => Enumerable.Range(0, rules.Count).Where(i => rules[i].Encrypts && !IsShadowedByEarlierRule(i)).Select(i =>
-    {
-        try
+    /// <summary>
+    /// The key of each rule that encrypts; null for a rule whose key depends on the record, or which cannot be run.
+    /// </summary>
+    public IEnumerable<KeyName?> Keys =>
+        Enumerable.Range(0, rules.Count).Where(i => rules[i].Encrypts && !IsShadowedByEarlierRule(i)).Select(i =>
         {
-            return _encryptions[i].Value.FixedKey;
-        }
-        catch (FormatException)
-        {
-            // The rule reports this for each record that it is run on.
-            return null;
-        }
-    });
+            try
+            {
+                return _encryptions[i].Value.FixedKey;
+            }
+            catch (FormatException)
+            {
+                // The rule reports this for each record that it is run on.
+                return null;
+            }
+        });
 
-    /// <param name="values">The converter for the value's schema; null during a migration, when the value is plain JSON without a schema.</param>
+    /// <param name="values">
+    /// The converter for the value's schema; null during a migration, when the value is plain JSON without a schema.
+    /// </param>
     /// <param name="keys">Null if the program has none. Rules that encrypt then fail.</param>
     /// <param name="last">The last rule that may have changed the value; null where none has.</param>
-    /// <exception cref="RuleException">A rule rejects the value, or cannot be run, and its action is not NONE.</exception>
+    /// <exception cref="RuleException">
+    /// A rule rejects the value, or cannot be run, and its action is not NONE.
+    /// </exception>
     public object? Run(object? value, DataValues? values, string? passed, IDataKeys? keys, out SchemaRule? last)
     {
         last = null;
@@ -84,9 +103,11 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             {
                 problem = e;
             }
-            catch (Exception e) when (e is CelException or JsonataException or FormatException or InsufficientExecutionStackException)
+            catch (Exception e)
+                when (e is CelException or JsonataException or FormatException or InsufficientExecutionStackException)
             {
-                problem = new RuleException(rule, mode, rule.Encrypts ? e.Message : $"{e.Message} The expression is '{rule.Expr}'.", e);
+                problem = new RuleException(
+                    rule, mode, rule.Encrypts ? e.Message : $"{e.Message} The expression is '{rule.Expr}'.", e);
             }
 
             PerformAction(rule, problem);
@@ -97,7 +118,9 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
         return value;
     }
 
-    /// <summary>Neither a header nor the action NONE lets a record pass such a rule, because it would be written in clear.</summary>
+    /// <summary>
+    /// Neither a header nor the action NONE lets a record pass such a rule, because it would be written in clear.
+    /// </summary>
     private bool MustRun(SchemaRule rule) => rule.Encrypts && mode == RuleMode.Write;
 
     private object? RunRule(int index, object? value, DataValues? values, IDataKeys? keys)
@@ -108,11 +131,15 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             case EncryptionRule.Payload when value is byte[] data:
                 return _encryptions[index].Value.RunOnPayload(data, keys);
             case not EncryptionRule.Payload when rule.Encrypts && values is not null:
-                return IsShadowedByEarlierRule(index) ? value : _encryptions[index].Value.RunOnFields(value, values, keys);
+                return IsShadowedByEarlierRule(index)
+                    ? value
+                    : _encryptions[index].Value.RunOnFields(value, values, keys);
             case "CEL":
                 return RunCelRule(index, value);
             case "CEL_FIELD" when values is not null:
-                return IsShadowedByEarlierRule(index) ? value : RunCelFieldRule(rule, _expressions[index].Value, value, values);
+                return IsShadowedByEarlierRule(index)
+                    ? value
+                    : RunCelFieldRule(rule, _expressions[index].Value, value, values);
             case "JSONATA":
                 return RunJsonataRule(index, value, values);
             default:
@@ -149,51 +176,54 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     }
 
     private object? RunCelFieldRule(
-        SchemaRule rule, CelRule expression, object? value, DataValues values) => values.ChangeFields(value, (place, field) =>
-    {
-        if (!Scalars.Contains(place.TypeName))
+        SchemaRule rule, CelRule expression, object? value, DataValues values) =>
+            values.ChangeFields(value, (place, field) =>
         {
-            return field;
-        }
-
-        var tags = place.Tags.Concat(set.TagsOf(place.FullName)).Distinct().ToList();
-        if (rule.Tags.Count > 0 && !rule.Tags.Intersect(tags).Any())
-        {
-            return field;
-        }
-
-        var scope = new CelScope("message", place.Message, null);
-        scope = new CelScope("tags", tags.ConvertAll<object?>(tag => tag), scope);
-        scope = new CelScope("typeName", place.TypeName, scope);
-        scope = new CelScope("fullName", place.FullName, scope);
-        scope = new CelScope("name", place.Name, scope);
-        if (!expression.TryEvaluate(new CelScope("value", field, scope), out var result))
-        {
-            return field;
-        }
-
-        if (rule.Kind != RuleKind.Transform)
-        {
-            if (result is false)
+            if (!Scalars.Contains(place.TypeName))
             {
-                throw CreateRejection(rule, place.FullName);
+                return field;
             }
 
-            return field;
-        }
+            var tags = place.Tags.Concat(set.TagsOf(place.FullName)).Distinct().ToList();
+            if (rule.Tags.Count > 0 && !rule.Tags.Intersect(tags).Any())
+            {
+                return field;
+            }
 
-        // Only a scalar may replace a field. Otherwise the message could become the value of its own field, which would create a cycle.
-        if (result is ValueMap or IReadOnlyList<object?>)
-        {
-            throw new CelException($"{place.FullName}: a value of the type {CelType.Of(result).Name} cannot take the place of a field.");
-        }
+            var scope = new CelScope("message", place.Message, null);
+            scope = new CelScope("tags", tags.ConvertAll<object?>(tag => tag), scope);
+            scope = new CelScope("typeName", place.TypeName, scope);
+            scope = new CelScope("fullName", place.FullName, scope);
+            scope = new CelScope("name", place.Name, scope);
+            if (!expression.TryEvaluate(new CelScope("value", field, scope), out var result))
+            {
+                return field;
+            }
 
-        return result;
-    });
+            if (rule.Kind != RuleKind.Transform)
+            {
+                if (result is false)
+                {
+                    throw CreateRejection(rule, place.FullName);
+                }
+
+                return field;
+            }
+
+            // Only a scalar may replace a field. Otherwise the message could become the value of its own field, which
+            // would create a cycle.
+            if (result is ValueMap or IReadOnlyList<object?>)
+            {
+                throw new CelException(
+                    $"{place.FullName}: a value of the type {CelType.Of(result).Name} cannot take the place of a field.");
+            }
+
+            return result;
+        });
 
     /// <summary>
-    /// Whether to skip a transform because another has the same tags. Only the first registered one runs, as in Confluent's clients, where this
-    /// serves key rotation.
+    /// Whether to skip a transform because another has the same tags. Only the first registered one runs, as in
+    /// Confluent's clients, where this serves key rotation.
     /// </summary>
     private bool IsShadowedByEarlierRule(int index)
     {
@@ -232,7 +262,10 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             case Error:
                 throw problem ?? new RuleException(rule, mode, "Its action on success is ERROR.");
             case DeadLetter when set.ParameterOf(rule, DeadLetterTopic) is { Length: > 0 } topic:
-                throw new RuleException(rule, mode, problem?.Problem ?? "Its action on success is DLQ.", problem) { DeadLetterTopic = topic };
+                throw new RuleException(rule, mode, problem?.Problem ?? "Its action on success is DLQ.", problem)
+                {
+                    DeadLetterTopic = topic,
+                };
             case DeadLetter:
                 throw new RuleException(
                     rule, mode,

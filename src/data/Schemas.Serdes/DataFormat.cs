@@ -8,7 +8,9 @@ internal delegate void DataWriter<in T>(T value, IBufferWriter<byte> destination
 /// <summary>Reads data of one schema as a value of a .NET type.</summary>
 internal delegate T DataReader<out T>(ReadOnlySpan<byte> data);
 
-/// <summary>The schema that is derived from a value or its type. All values with this schema share one instance.</summary>
+/// <summary>
+/// The schema that is derived from a value or its type. All values with this schema share one instance.
+/// </summary>
 /// <param name="name">The name of the record or message; null if it has none.</param>
 /// <param name="messageIndexes">Protobuf only: the position of the message in its file.</param>
 internal sealed class ValueSchema(SchemaDefinition definition, string? name, params IReadOnlyList<int> messageIndexes)
@@ -19,10 +21,15 @@ internal sealed class ValueSchema(SchemaDefinition definition, string? name, par
 
     public IReadOnlyList<int> MessageIndexes { get; } = messageIndexes;
 
-    /// <summary>The schemas that must be registered before this one. Each is registered under its name as subject, after its own imports.</summary>
+    /// <summary>
+    /// The schemas that must be registered before this one. Each is registered under its name as subject, after its own
+    /// imports.
+    /// </summary>
     public IReadOnlyList<ValueSchema> Imports { get; init; } = [];
 
-    /// <summary>Returns the schema that the application gave in place of the type's own, or this schema if it gave none.</summary>
+    /// <summary>
+    /// Returns the schema that the application gave in place of the type's own, or this schema if it gave none.
+    /// </summary>
     public ValueSchema WithOverride(SchemaDefinition? given)
     {
         if (given is null)

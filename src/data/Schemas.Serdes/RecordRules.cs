@@ -5,10 +5,13 @@ using Milena.Schemas.Rules;
 namespace Milena.Schemas.Serdes;
 
 /// <summary>The migration and the rules that run on data of one schema before it is read.</summary>
-/// <param name="Decryption">The writer's rules that decrypt, if the reader has another version; otherwise they are among the other rules.</param>
+/// <param name="Decryption">
+/// The writer's rules that decrypt, if the reader has another version; otherwise they are among the other rules.
+/// </param>
 /// <param name="Migration">Null if the data is read with the schema that it was written with.</param>
 /// <param name="Rules">Null if there are no rules.</param>
-internal sealed record ReadingRules(ParsedSchema Writer, DataRules? Decryption, DataMigration? Migration, DataRules? Rules, string? RecordName)
+internal sealed record ReadingRules(
+    ParsedSchema Writer, DataRules? Decryption, DataMigration? Migration, DataRules? Rules, string? RecordName)
 {
     /// <inheritdoc cref="DataRules.Keys"/>
     public IReadOnlyList<KeyName?> Keys { get; } = (Decryption ?? Rules)?.Keys ?? [];
@@ -40,7 +43,9 @@ internal sealed record ReadingRules(ParsedSchema Writer, DataRules? Decryption, 
     }
 }
 
-/// <summary>Runs the rules of a schema on a record, and sends a refused record to the rule's dead letter topic.</summary>
+/// <summary>
+/// Runs the rules of a schema on a record, and sends a refused record to the rule's dead letter topic.
+/// </summary>
 /// <param name="keys">Null if the registry has no keys.</param>
 internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
 {
@@ -49,7 +54,11 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     /// <summary>Fetches the keys that <see cref="RunOnWritten"/> will need.</summary>
     /// <param name="serialize">Gives the record's data. Only called if a key depends on it.</param>
     public ValueTask PrepareToWriteAsync(
-        DataRules rules, Func<ReadOnlyMemory<byte>> serialize, IReadOnlyList<int> messageIndexes, RecordPart part, string subject,
+        DataRules rules,
+        Func<ReadOnlyMemory<byte>> serialize,
+        IReadOnlyList<int> messageIndexes,
+        RecordPart part,
+        string subject,
         CancellationToken cancellation)
     {
         if (keys is null)
@@ -64,7 +73,11 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
 
     /// <summary>Fetches the keys that <see cref="RunOnRead"/> will need.</summary>
     public ValueTask PrepareToReadAsync(
-        ReadingRules rules, ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes, RecordPart part, CancellationToken cancellation)
+        ReadingRules rules,
+        ReadOnlyMemory<byte> data,
+        IReadOnlyList<int>? messageIndexes,
+        RecordPart part,
+        CancellationToken cancellation)
     {
         string subject;
         try
@@ -91,7 +104,11 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     /// <returns>The data to write.</returns>
     /// <exception cref="RuleException">A rule refuses the record.</exception>
     public ReadOnlyMemory<byte> RunOnWritten(
-        DataRules rules, ReadOnlyMemory<byte> data, IReadOnlyList<int> messageIndexes, in RecordPart part, string subject)
+        DataRules rules,
+        ReadOnlyMemory<byte> data,
+        IReadOnlyList<int> messageIndexes,
+        in RecordPart part,
+        string subject)
     {
         try
         {
@@ -109,13 +126,16 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     /// <param name="start">The position at which the data begins.</param>
     /// <returns>The data to read.</returns>
     /// <exception cref="RuleException">A rule refuses the record.</exception>
-    public ReadOnlyMemory<byte> RunOnRead(ReadingRules rules, byte[] bytes, int start, IReadOnlyList<int>? messageIndexes, in RecordPart part)
+    public ReadOnlyMemory<byte> RunOnRead(
+        ReadingRules rules, byte[] bytes, int start, IReadOnlyList<int>? messageIndexes, in RecordPart part)
     {
         try
         {
             var data = (ReadOnlyMemory<byte>)bytes.AsMemory(start);
             var skippedRule = FindRuleToSkip(part);
-            var dataKeys = rules.Keys.Count > 0 ? keys?.GetPreparedKeys(GetWriterSubject(rules, messageIndexes, part)) : null;
+            var dataKeys = rules.Keys.Count > 0
+                ? keys?.GetPreparedKeys(GetWriterSubject(rules, messageIndexes, part))
+                : null;
             if (rules.Decryption is { } decryption)
             {
                 data = decryption.Run(data, messageIndexes, skippedRule, dataKeys);
@@ -141,14 +161,19 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         }
     }
 
-    /// <summary>The rule to skip. A record in a dead letter topic has a header with the rule that it failed, and is read without that rule.</summary>
+    /// <summary>
+    /// The rule to skip. A record in a dead letter topic has a header with the rule that it failed, and is read without
+    /// that rule.
+    /// </summary>
     private static string? FindRuleToSkip(in RecordPart part) =>
         part.Headers.Count > 0 && part.FindHeader(NameHeader) is { } name ? Encoding.UTF8.GetString(name) : null;
 
     /// <summary>The subject that the record was written for.</summary>
     private string GetWriterSubject(ReadingRules rules, IReadOnlyList<int>? messageIndexes, in RecordPart part)
     {
-        var recordName = rules.Writer is ProtobufSchema file ? file.GetMessageShape(messageIndexes).Name : rules.Writer.Name;
+        var recordName = rules.Writer is ProtobufSchema file
+            ? file.GetMessageShape(messageIndexes).Name
+            : rules.Writer.Name;
         return options.Subject(part.Topic, part.IsKey, recordName);
     }
 
@@ -177,5 +202,6 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         error.DeadLetter = client.Producer.SendAsync(error.DeadLetterTopic!, key, value, headers).AsTask();
     }
 
-    private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));
+    private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) =>
+        new(name, Encoding.UTF8.GetBytes(value));
 }

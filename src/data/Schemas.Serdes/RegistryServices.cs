@@ -5,14 +5,22 @@ using Microsoft.Extensions.Options;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>The settings of the injected registry client, for <c>services.Configure&lt;MilenaRegistryOptions&gt;(…)</c>.</summary>
-/// <remarks><c>AddMilenaSchemaRegistry</c> sets the initial values. Changes override them, and are validated when the host starts.</remarks>
+/// <summary>
+/// The settings of the injected registry client, for <c>services.Configure&lt;MilenaRegistryOptions&gt;(…)</c>.
+/// </summary>
+/// <remarks>
+/// <c>AddMilenaSchemaRegistry</c> sets the initial values. Changes override them, and are validated when the host
+/// starts.
+/// </remarks>
 public sealed class MilenaRegistryOptions
 {
     /// <summary>The URLs of the registry's servers, separated by commas.</summary>
     public string Urls { get; set; } = "";
 
-    /// <summary>The format for types that have no built-in serde. Classes that protoc has generated are written as Protobuf in any case.</summary>
+    /// <summary>
+    /// The format for types that have no built-in serde. Classes that protoc has generated are written as Protobuf in
+    /// any case.
+    /// </summary>
     public SchemaFormat Format { get; set; } = SchemaFormat.Avro;
 
     /// <summary>The login, timeouts and retries.</summary>
@@ -24,20 +32,24 @@ public sealed class MilenaRegistryOptions
 
 /// <summary>Registers a schema registry's client for dependency injection.</summary>
 /// <remarks>
-/// Services ask for an <see cref="ISchemaRegistry"/>. The clients of <c>AddMilenaClient</c> and their hosted consumers and topologies then write and
-/// read the application's own types with schemas, unless a call names a serde.
+/// Services ask for an <see cref="ISchemaRegistry"/>. The clients of <c>AddMilenaClient</c> and their hosted consumers
+/// and topologies then write and read the application's own types with schemas, unless a call names a serde.
 /// </remarks>
 public static class RegistryServices
 {
     private const string NeedsReflection = "Schemas and settings follow from the members of types.";
 
-    /// <summary>Adds the registry. A wrong URL is an <see cref="OptionsValidationException"/> when the host starts.</summary>
+    /// <summary>
+    /// Adds the registry. A wrong URL is an <see cref="OptionsValidationException"/> when the host starts.
+    /// </summary>
     /// <param name="urls">The URLs of the registry's servers, separated by commas.</param>
     /// <param name="format">As <see cref="MilenaRegistryOptions.Format"/>.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public static IServiceCollection AddMilenaSchemaRegistry(
-        this IServiceCollection services, string urls = "http://localhost:8081", SchemaFormat format = SchemaFormat.Avro)
+        this IServiceCollection services,
+        string urls = "http://localhost:8081",
+        SchemaFormat format = SchemaFormat.Avro)
     {
         return AddRegistryServices(services, ApplyArguments, nameof(MilenaRegistryOptions.Urls));
 
@@ -48,16 +60,21 @@ public static class RegistryServices
         }
     }
 
-    /// <summary>Adds the registry from a configuration section with the properties of <see cref="MilenaRegistryOptions"/>, by name.</summary>
+    /// <summary>
+    /// Adds the registry from a configuration section with the properties of <see cref="MilenaRegistryOptions"/>, by
+    /// name.
+    /// </summary>
     /// <remarks>
-    /// The section is read when the host starts. An unknown name or a wrong value is then an <see cref="OptionsValidationException"/>.
+    /// The section is read when the host starts. An unknown name or a wrong value is then an
+    /// <see cref="OptionsValidationException"/>.
     /// </remarks>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public static IServiceCollection AddMilenaSchemaRegistry(this IServiceCollection services, IConfiguration section)
     {
         var path = (section as IConfigurationSection)?.Path;
-        return AddRegistryServices(services, BindSection, $"{path}:{nameof(MilenaRegistryOptions.Urls)}".TrimStart(':'));
+        return AddRegistryServices(
+            services, BindSection, $"{path}:{nameof(MilenaRegistryOptions.Urls)}".TrimStart(':'));
 
         void BindSection(MilenaRegistryOptions options)
         {
@@ -80,7 +97,8 @@ public static class RegistryServices
 
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    private static IServiceCollection AddRegistryServices(IServiceCollection services, Action<MilenaRegistryOptions> configure, string urlsKey)
+    private static IServiceCollection AddRegistryServices(
+        IServiceCollection services, Action<MilenaRegistryOptions> configure, string urlsKey)
     {
         // If several registries are added, the last one counts.
         var earlierSetup = services.FirstOrDefault(
@@ -95,9 +113,12 @@ public static class RegistryServices
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaRegistryOptions>>(setup));
         services.AddOptions<MilenaRegistryOptions>().Validate(ValidateUrls).ValidateOnStart();
         return services
-            .AddSingleton<ISchemaRegistry>(static provider => new SchemaRegistryClient(GetRegistryOptions(provider).Urls, GetRegistryOptions(provider).Client))
+            .AddSingleton<ISchemaRegistry>(
+                static provider =>
+                    new SchemaRegistryClient(GetRegistryOptions(provider).Urls, GetRegistryOptions(provider).Client))
             .AddSingleton(static provider =>
-                provider.GetRequiredService<ISchemaRegistry>().AllTypes(GetRegistryOptions(provider).Format, GetRegistryOptions(provider).Serdes));
+                provider.GetRequiredService<ISchemaRegistry>()
+                    .AllTypes(GetRegistryOptions(provider).Format, GetRegistryOptions(provider).Serdes));
 
         bool ValidateUrls(MilenaRegistryOptions options)
         {
@@ -113,9 +134,11 @@ public static class RegistryServices
         }
     }
 
-    private static MilenaRegistryOptions GetRegistryOptions(IServiceProvider services) => services.GetRequiredService<IOptions<MilenaRegistryOptions>>().Value;
+    private static MilenaRegistryOptions GetRegistryOptions(IServiceProvider services) =>
+        services.GetRequiredService<IOptions<MilenaRegistryOptions>>().Value;
 
-    private static OptionsValidationException CreateValidationError(string message) => new(Options.DefaultName, typeof(MilenaRegistryOptions), [message]);
+    private static OptionsValidationException CreateValidationError(string message) =>
+        new(Options.DefaultName, typeof(MilenaRegistryOptions), [message]);
 
     private sealed class InitialSetup(Action<MilenaRegistryOptions> configure)
         : ConfigureOptions<MilenaRegistryOptions>(configure);

@@ -7,8 +7,11 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Writes the id of a schema before the data or into a header. When reading, looks up the schema by that id.</summary>
-internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options) : IRecordSerde<T>
+/// <summary>
+/// Writes the id of a schema before the data or into a header. When reading, looks up the schema by that id.
+/// </summary>
+internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options)
+    : IRecordSerde<T>
 {
     private const byte IdMagicByte = 0;
 
@@ -18,8 +21,11 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     private readonly ConcurrentDictionary<(string Topic, bool IsKey, ValueSchema Schema), Target> _targets = new();
     private readonly ConcurrentDictionary<SourceKey, Source> _sources = new();
 
-    /// <summary>The first registry lookup for each target. All records that arrive before the response wait for the same lookup.</summary>
-    private readonly SharedResults<(string Topic, bool IsKey, ValueSchema Schema), Target> _resolving = new(TimeProvider.System);
+    /// <summary>
+    /// The first registry lookup for each target. All records that arrive before the response wait for the same lookup.
+    /// </summary>
+    private readonly SharedResults<(string Topic, bool IsKey, ValueSchema Schema), Target> _resolving =
+        new(TimeProvider.System);
     private readonly Lazy<DataReader<T>> _schemalessReader = new(() => format.CreateReader(null));
     private readonly RecordRules _rules = new(options, (registry as SchemaRegistryClient)?.Keys);
 
@@ -29,13 +35,16 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     private readonly bool _validatesJson = options.ValidateJson && format.Format == SchemaFormat.Json;
 
     /// <summary>Whether the options name a version that changes when a newer one is registered.</summary>
-    private readonly bool _followsLatestVersion = options.SchemaId is null && (options.UseLatestVersion || options.UseLatestWithMetadata is not null);
+    private readonly bool _followsLatestVersion = options.SchemaId is null
+        && (options.UseLatestVersion || options.UseLatestWithMetadata is not null);
 
     /// <summary>Whether data of other schema versions is migrated to the version that the options name.</summary>
     private readonly bool _migrates =
-        options.RunRules && (options.UseLatestVersion || options.UseLatestWithMetadata is not null || options.SchemaId is not null);
+        options.RunRules
+            && (options.UseLatestVersion || options.UseLatestWithMetadata is not null || options.SchemaId is not null);
 
-    // Most records have the same topic and schema as the previous record, so the last target and the last source are cached.
+    // Most records have the same topic and schema as the previous record, so the last target and the last source are
+    // cached.
     private volatile Target? _lastTarget;
     private volatile Source? _lastSource;
 
@@ -49,7 +58,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         if (_followsLatestVersion && target.Renewal.IsCompleted)
         {
-            // The registry client caches the newest version for a while, so this usually completes at once. If not, records do not wait for it.
+            // The registry client caches the newest version for a while, so this usually completes at once. If not,
+            // records do not wait for it.
             target.Renewal = RenewTargetAsync(target);
         }
 
@@ -61,7 +71,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return ValueTask.CompletedTask;
     }
 
-    private async ValueTask PrepareFirstWriteAsync(T value, RecordPart part, ValueSchema schema, CancellationToken cancellation)
+    private async ValueTask PrepareFirstWriteAsync(
+        T value, RecordPart part, ValueSchema schema, CancellationToken cancellation)
     {
         var key = (part.Topic, part.IsKey, schema);
         var resolved = await _resolving.GetAsync(key, ResolveTargetAsync, cancellation).ConfigureAwait(false);
@@ -69,13 +80,22 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         await PrepareWriteKeysAsync(target, value, part, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Fetches the keys for a value. A newer version that encrypts is activated once its keys are cached.</summary>
-    private async ValueTask PrepareWriteKeysAsync(Target current, T value, RecordPart part, CancellationToken cancellation)
+    /// <summary>
+    /// Fetches the keys for a value. A newer version that encrypts is activated once its keys are cached.
+    /// </summary>
+    private async ValueTask PrepareWriteKeysAsync(
+        Target current, T value, RecordPart part, CancellationToken cancellation)
     {
         var target = current.Next ?? current;
         if (target.Rules is { Keys.Count: > 0 } rules)
         {
-            await _rules.PrepareToWriteAsync(rules, () => SerializeAndValidate(target, value), target.MessageIndexes, part, target.Subject, cancellation)
+            await _rules.PrepareToWriteAsync(
+                rules,
+                () => SerializeAndValidate(target, value),
+                target.MessageIndexes,
+                part,
+                target.Subject,
+                cancellation)
                 .ConfigureAwait(false);
         }
 
@@ -119,7 +139,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     public void Write(T value, IBufferWriter<byte> destination, ref RecordPart part)
     {
         var target = FindTarget(part, format.SchemaOf(value))
-            ?? throw new InvalidOperationException($"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
+            ?? throw new InvalidOperationException(
+                $"{nameof(PrepareToWriteAsync)} has to complete before the value is written.");
         var header = part.IsKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         if (options.IdInHeader)
         {
@@ -148,7 +169,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
     }
 
-    public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default)
+    public ValueTask PrepareToReadAsync(
+        ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default)
     {
         if (!_needsSchema)
         {
@@ -178,17 +200,20 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return PrepareReadKeysAsync(source, bytes, part, cancellation);
     }
 
-    private async ValueTask PrepareFirstReadAsync(SourceKey key, byte[] bytes, RecordPart part, CancellationToken cancellation)
+    private async ValueTask PrepareFirstReadAsync(
+        SourceKey key, byte[] bytes, RecordPart part, CancellationToken cancellation)
     {
         await LoadSourceAsync(key, cancellation).ConfigureAwait(false);
         await PrepareReadKeysAsync(_sources[key], bytes, part, cancellation).ConfigureAwait(false);
     }
 
-    private ValueTask PrepareReadKeysAsync(Source source, ReadOnlySpan<byte> bytes, in RecordPart part, CancellationToken cancellation)
+    private ValueTask PrepareReadKeysAsync(
+        Source source, ReadOnlySpan<byte> bytes, in RecordPart part, CancellationToken cancellation)
     {
         if (source.Rules is { Keys.Count: > 0 } rules && TryReadFrame(bytes, part, out var frame, out var length))
         {
-            return _rules.PrepareToReadAsync(rules, bytes[length..].ToArray(), frame.MessageIndexes, part, cancellation);
+            return _rules.PrepareToReadAsync(
+                rules, bytes[length..].ToArray(), frame.MessageIndexes, part, cancellation);
         }
 
         return ValueTask.CompletedTask;
@@ -214,7 +239,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
 
         var source = _sources.GetValueOrDefault(CreateSourceKey(frame, part))
-            ?? throw new InvalidOperationException($"{nameof(PrepareToReadAsync)} has to complete before the bytes are read.");
+            ?? throw new InvalidOperationException(
+                $"{nameof(PrepareToReadAsync)} has to complete before the bytes are read.");
         if (frame.Id is not null && source.IsKnown && format.Format != SchemaFormat.Protobuf)
         {
             // Protobuf does not use this shortcut, because message indexes follow the id and must be read.
@@ -236,7 +262,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return source.Read(data.Span);
     }
 
-    /// <summary>With migration, the key includes the topic, because the reader's version depends on the topic's subject.</summary>
+    /// <summary>
+    /// With migration, the key includes the topic, because the reader's version depends on the topic's subject.
+    /// </summary>
     private SourceKey CreateSourceKey(SchemaFrame frame, in RecordPart part)
     {
         if (_migrates)
@@ -247,7 +275,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return new SourceKey(frame.Id, frame.Guid, Topic: null, IsKey: false);
     }
 
-    /// <summary>Returns the source of the previous record if these bytes begin with the same schema id, which saves a lookup.</summary>
+    /// <summary>
+    /// Returns the source of the previous record if these bytes begin with the same schema id, which saves a lookup.
+    /// </summary>
     /// <remarks>The field is read only once, because consumers on other threads may replace it at any time.</remarks>
     private Source? MatchLastSource(ReadOnlySpan<byte> bytes, in RecordPart part)
     {
@@ -266,7 +296,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     }
 
     private static bool HasIdPrefix(ReadOnlySpan<byte> bytes, int id) =>
-        bytes.Length >= IdFrameBytes && bytes[0] == IdMagicByte && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id;
+        bytes.Length >= IdFrameBytes
+        && bytes[0] == IdMagicByte
+        && BinaryPrimitives.ReadInt32BigEndian(bytes[1..]) == id;
 
     private static byte[]? FindSchemaHeader(in RecordPart part)
     {
@@ -281,7 +313,10 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     /// <param name="length">The number of bytes before the data.</param>
     private bool TryReadFrame(
-        ReadOnlySpan<byte> bytes, in RecordPart part, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out SchemaFrame? frame, out int length)
+        ReadOnlySpan<byte> bytes,
+        in RecordPart part,
+        [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out SchemaFrame? frame,
+        out int length)
     {
         if (FindSchemaHeader(part) is { } header && SchemaFrame.TryRead(header, format.Format, out frame, out _))
         {
@@ -381,7 +416,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         return registry.GetVersionAsync(subject);
     }
 
-    /// <exception cref="InvalidSchemaException">The serializer must not write values of its own schema with the registered one.</exception>
+    /// <exception cref="InvalidSchemaException">
+    /// The serializer must not write values of its own schema with the registered one.
+    /// </exception>
     private async Task CheckCanWriteWithAsync(string subject, ValueSchema ownSchema, RegisteredSchema registered)
     {
         if (!options.RunRules && registered.Rules is { Encrypts: true })
@@ -443,14 +480,21 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
                 }
             }
         }
-        catch (InvalidSchemaException e) when (latest?.Rules is { Encrypts: true } && target.Registered.Rules is not { Encrypts: true })
+        catch (InvalidSchemaException e)
+            when (latest?.Rules is { Encrypts: true } && target.Registered.Rules is not { Encrypts: true })
         {
             // Continuing with the current version would write in clear what the subject now encrypts.
-            ActivateTarget(target with { Write = (_, _) => throw new InvalidSchemaException(e.Message, e), Renewal = Task.CompletedTask });
+            ActivateTarget(
+                target with
+                {
+                    Write = (_, _) => throw new InvalidSchemaException(e.Message, e),
+                    Renewal = Task.CompletedTask,
+                });
         }
         catch (Exception e) when (e is RegistryException or InvalidSchemaException)
         {
-            // If the registry is down or the type does not fit the new version, continue with the current version. The next record asks again.
+            // If the registry is down or the type does not fit the new version, continue with the current version. The
+            // next record asks again.
         }
     }
 
@@ -591,7 +635,10 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
     }
 
-    /// <returns>Null if subjects are named after the schema and the schema has no name. There are no other versions in that case.</returns>
+    /// <returns>
+    /// Null if subjects are named after the schema and the schema has no name. There are no other versions in that
+    /// case.
+    /// </returns>
     private string? FindSubject(SourceKey key, RegisteredSchema writer)
     {
         try
@@ -639,7 +686,13 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     /// <summary>How values of one schema are written to one topic, as keys or as values.</summary>
     private sealed record Target(
-        string Topic, bool IsKey, ValueSchema Schema, string Subject, RegisteredSchema Registered, byte[] Frame, DataWriter<T> Write)
+        string Topic,
+        bool IsKey,
+        ValueSchema Schema,
+        string Subject,
+        RegisteredSchema Registered,
+        byte[] Frame,
+        DataWriter<T> Write)
     {
         /// <summary>Protobuf only: the position of the message in the registered file.</summary>
         public IReadOnlyList<int> MessageIndexes { get; init; } = [];
@@ -650,7 +703,9 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         /// <summary>Null unless the options ask for them.</summary>
         public FieldRules? FieldRules { get; init; }
 
-        /// <summary>A newer version that encrypts. It takes over when a record has been prepared for it, because it needs keys.</summary>
+        /// <summary>
+        /// A newer version that encrypts. It takes over when a record has been prepared for it, because it needs keys.
+        /// </summary>
         public Target? Next { get; set; }
 
         /// <summary>The latest check for a newer schema version.</summary>

@@ -7,34 +7,46 @@ namespace Milena.Schemas.Serdes;
 /// <param name="recordName">The full name of the record or message; null if the schema has none.</param>
 public delegate string SubjectNaming(string topic, bool isKey, string? recordName);
 
-/// <summary>How schemas are registered and looked up. The names in parentheses are Confluent's settings, and the defaults are the same.</summary>
+/// <summary>
+/// How schemas are registered and looked up. The names in parentheses are Confluent's settings, and the defaults are
+/// the same.
+/// </summary>
 public sealed record SchemaSerdeOptions
 {
     /// <summary>
-    /// Whether a schema is registered when its first record is written. Otherwise it must already be registered (<c>auto.register.schemas</c>).
+    /// Whether a schema is registered when its first record is written. Otherwise it must already be registered
+    /// (<c>auto.register.schemas</c>).
     /// </summary>
     public bool AutoRegister { get; init; } = true;
 
-    /// <summary>Writes with the subject's newest schema instead of the type's own, and registers no schema (<c>use.latest.version</c>).</summary>
+    /// <summary>
+    /// Writes with the subject's newest schema instead of the type's own, and registers no schema
+    /// (<c>use.latest.version</c>).
+    /// </summary>
     /// <remarks>Fields that the type does not have get their defaults.</remarks>
     public bool UseLatestVersion { get; init; }
 
     /// <summary>
-    /// As <see cref="UseLatestVersion"/>, with the newest version whose metadata has these properties (<c>use.latest.with.metadata</c>).
+    /// As <see cref="UseLatestVersion"/>, with the newest version whose metadata has these properties
+    /// (<c>use.latest.with.metadata</c>).
     /// </summary>
     public IReadOnlyDictionary<string, string>? UseLatestWithMetadata { get; init; }
 
     /// <summary>
-    /// Whether a version that the options name must be able to read data of the type's own schema (<c>latest.compatibility.strict</c>,
-    /// <c>id.compatibility.strict</c>). Off by default, as in Confluent's .NET serializers; in Java's it is on.
+    /// Whether a version that the options name must be able to read data of the type's own schema
+    /// (<c>latest.compatibility.strict</c>, <c>id.compatibility.strict</c>). Off by default, as in Confluent's .NET
+    /// serializers; in Java's it is on.
     /// </summary>
     public bool StrictCompatibility { get; init; }
 
-    /// <summary>Whether JSON is validated against its schema when it is written and read (<c>json.fail.invalid.schema</c>).</summary>
+    /// <summary>
+    /// Whether JSON is validated against its schema when it is written and read (<c>json.fail.invalid.schema</c>).
+    /// </summary>
     public bool ValidateJson { get; init; }
 
     /// <summary>
-    /// Whether written data must meet the conditions in the schema's text, <c>confluent:rules</c> (<c>validation.rules.execution</c>).
+    /// Whether written data must meet the conditions in the schema's text, <c>confluent:rules</c>
+    /// (<c>validation.rules.execution</c>).
     /// </summary>
     public bool CheckFieldRules { get; init; }
 
@@ -44,23 +56,36 @@ public sealed record SchemaSerdeOptions
     /// <summary>A schema to register in place of the schema that is derived from the type.</summary>
     public SchemaDefinition? Schema { get; init; }
 
-    /// <summary>Whether schemas that differ only in order or formatting count as the same (<c>normalize.schemas</c>).</summary>
+    /// <summary>
+    /// Whether schemas that differ only in order or formatting count as the same (<c>normalize.schemas</c>).
+    /// </summary>
     public bool Normalize { get; init; }
 
-    /// <summary>How subjects are named: one of <see cref="SubjectNames"/>, or a custom function (<c>subject.name.strategy</c>).</summary>
+    /// <summary>
+    /// How subjects are named: one of <see cref="SubjectNames"/>, or a custom function (<c>subject.name.strategy</c>).
+    /// </summary>
     public SubjectNaming Subject { get; init; } = SubjectNames.Topic;
 
-    /// <summary>Whether the schema is identified in a record header instead of before the data. Readers accept both.</summary>
+    /// <summary>
+    /// Whether the schema is identified in a record header instead of before the data. Readers accept both.
+    /// </summary>
     public bool IdInHeader { get; init; }
 
-    /// <summary>Whether the rules of schemas are run. If not, JSON and Protobuf are read without asking the registry.</summary>
+    /// <summary>
+    /// Whether the rules of schemas are run. If not, JSON and Protobuf are read without asking the registry.
+    /// </summary>
     /// <remarks>Without rules, a schema that encrypts cannot be written with.</remarks>
     public bool RunRules { get; init; } = true;
 
-    /// <summary>The client that sends refused records to a rule's <c>dlq.topic</c> if the rule's action is DLQ.</summary>
+    /// <summary>
+    /// The client that sends refused records to a rule's <c>dlq.topic</c> if the rule's action is DLQ.
+    /// </summary>
     public MilenaClient? DeadLetters { get; init; }
 
-    /// <summary>How values become JSON, for <see cref="SchemaSerdes.Json"/>. Null for the defaults of <see cref="JsonSerializer"/>.</summary>
+    /// <summary>
+    /// How values become JSON, for <see cref="SchemaSerdes.Json"/>. Null for the defaults of
+    /// <see cref="JsonSerializer"/>.
+    /// </summary>
     public JsonSerializerOptions? Json { get; init; }
 }
 
@@ -73,8 +98,11 @@ public static class SubjectNames
     /// <summary><c>shop.Order</c>: one schema for a record type, in all topics (<c>RecordNameStrategy</c>).</summary>
     public static SubjectNaming Record { get; } = static (_, _, recordName) => RequireRecordName(recordName);
 
-    /// <summary><c>orders-shop.Order</c>: a topic has records of several types (<c>TopicRecordNameStrategy</c>).</summary>
-    public static SubjectNaming TopicRecord { get; } = static (topic, _, recordName) => $"{topic}-{RequireRecordName(recordName)}";
+    /// <summary>
+    /// <c>orders-shop.Order</c>: a topic has records of several types (<c>TopicRecordNameStrategy</c>).
+    /// </summary>
+    public static SubjectNaming TopicRecord { get; } =
+        static (topic, _, recordName) => $"{topic}-{RequireRecordName(recordName)}";
 
     private static string RequireRecordName(string? recordName) =>
         recordName ?? throw new InvalidOperationException(

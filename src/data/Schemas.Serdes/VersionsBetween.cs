@@ -12,14 +12,16 @@ internal static class VersionsBetween
 
     /// <param name="reader">The schema id of the reader's version; null for the newest version.</param>
     /// <returns>
-    /// The versions from the writer's to the reader's, both included. Only the writer's schema if the subject lacks one of the two.
+    /// The versions from the writer's to the reader's, both included. Only the writer's schema if the subject lacks one
+    /// of the two.
     /// </returns>
     /// <exception cref="RegistryException">The registry does not respond.</exception>
     public static async Task<IReadOnlyList<RegisteredSchema>> FindAsync(
         ISchemaRegistry registry, string subject, RegisteredSchema writer, int? reader)
     {
         // A schema that was looked up by GUID has no id, so compare the GUID too.
-        bool IsWriter(RegisteredSchema version) => version.Id == writer.Id || (writer.Guid is { } guid && version.Guid == guid);
+        bool IsWriter(RegisteredSchema version) =>
+            version.Id == writer.Id || (writer.Guid is { } guid && version.Guid == guid);
 
         if (writer.Id == reader)
         {
@@ -42,7 +44,8 @@ internal static class VersionsBetween
         var between = new List<RegisteredSchema>();
         for (var version = newest; version > 0 && version > newest - MaxExamined; version--)
         {
-            // Skip permanently deleted versions. Soft-deleted versions count: data written with them may exist, and needs their migration rules.
+            // Skip permanently deleted versions. Soft-deleted versions count: data written with them may exist, and
+            // needs their migration rules.
             if (await FindVersionAsync(registry, subject, version).ConfigureAwait(false) is not { } schema)
             {
                 continue;
@@ -92,7 +95,8 @@ internal static class VersionsBetween
         return highest;
     }
 
-    private static async Task<RegisteredSchema?> FindVersionAsync(ISchemaRegistry registry, string subject, int? version)
+    private static async Task<RegisteredSchema?> FindVersionAsync(
+        ISchemaRegistry registry, string subject, int? version)
     {
         try
         {
@@ -103,7 +107,8 @@ internal static class VersionsBetween
 
             return await registry.GetVersionAsync(subject, version).ConfigureAwait(false);
         }
-        catch (RegistryException e) when (e.ErrorCode is (>= FirstNotFoundCode and < FirstConflictCode) or InvalidSchemaCode)
+        catch (RegistryException e)
+            when (e.ErrorCode is (>= FirstNotFoundCode and < FirstConflictCode) or InvalidSchemaCode)
         {
             return null;
         }

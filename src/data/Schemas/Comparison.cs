@@ -2,20 +2,26 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas;
 
-/// <summary>Compares the types of two schemas, which may be recursive, and collects the reasons why one cannot read the data of the other.</summary>
+/// <summary>
+/// Compares the types of two schemas, which may be recursive, and collects the reasons why one cannot read the data of
+/// the other.
+/// </summary>
 /// <typeparam name="T">A type within a schema, compared by reference.</typeparam>
 internal abstract class Comparison<T>(string root) where T : class
 {
-    /// <summary>The number of steps after which the schemas count as too large to compare: about a second of work.</summary>
+    /// <summary>
+    /// The number of steps after which the schemas count as too large to compare: about a second of work.
+    /// </summary>
     private const int MaxSteps = 500_000;
 
     private const int MaxProblems = 1_000;
 
-    // Whether each pair is readable. A pair that is still being compared counts as readable, so that the comparison of recursive types ends.
+    // Whether each pair is readable. A pair that is still being compared counts as readable, so that the comparison of
+    // recursive types ends.
     private readonly Dictionary<(T Reader, T Writer), bool> _results = [];
 
-    // The readable pairs in the order in which they were found. A result may depend on a pair that was assumed readable and then fails. So when a
-    // pair fails, all pairs that were found since its comparison began are forgotten.
+    // The readable pairs in the order in which they were found. A result may depend on a pair that was assumed readable
+    // and then fails. So when a pair fails, all pairs that were found since its comparison began are forgotten.
     private readonly List<(T Reader, T Writer)> _assumed = [];
     private readonly HashSet<(T Reader, T Writer)> _reported = [];
     private readonly List<string> _problems = [];
@@ -42,10 +48,14 @@ internal abstract class Comparison<T>(string root) where T : class
         }
     }
 
-    /// <summary>Compares the parts of two types, and calls <see cref="ReportProblem"/> for what is unreadable.</summary>
+    /// <summary>
+    /// Compares the parts of two types, and calls <see cref="ReportProblem"/> for what is unreadable.
+    /// </summary>
     protected abstract bool Compare(T reader, T writer);
 
-    /// <summary>The cost of comparing this pair without its parts, such as the number of names that are compared one by one.</summary>
+    /// <summary>
+    /// The cost of comparing this pair without its parts, such as the number of names that are compared one by one.
+    /// </summary>
     protected abstract int StepsOf(T reader, T writer);
 
     protected bool CheckReadable(T reader, T writer)

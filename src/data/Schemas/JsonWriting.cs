@@ -16,7 +16,8 @@ internal static class JsonWriting
         return bytes.WrittenSpan;
     }
 
-    public static string ToText(Action<Utf8JsonWriter> write, JsonWriterOptions options = default) => Encoding.UTF8.GetString(ToUtf8(write, options));
+    public static string ToText(Action<Utf8JsonWriter> write, JsonWriterOptions options = default) =>
+        Encoding.UTF8.GetString(ToUtf8(write, options));
 
     public static void WriteUnlessNull(this Utf8JsonWriter json, string name, string? value)
     {
@@ -35,7 +36,8 @@ internal static class JsonWriting
     }
 
     /// <summary>Writes the pairs as an object, unless there are none.</summary>
-    public static void WriteUnlessEmpty(this Utf8JsonWriter json, string name, IReadOnlyCollection<KeyValuePair<string, string>> pairs)
+    public static void WriteUnlessEmpty(
+        this Utf8JsonWriter json, string name, IReadOnlyCollection<KeyValuePair<string, string>> pairs)
     {
         if (pairs.Count == 0)
         {

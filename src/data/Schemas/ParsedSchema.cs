@@ -13,17 +13,22 @@ public enum SchemaFormat
     Protobuf,
 }
 
-/// <summary>A schema that another schema refers to. The referring schema chooses the name: a type's full name, a URL, or an imported file.</summary>
+/// <summary>
+/// A schema that another schema refers to. The referring schema chooses the name: a type's full name, a URL, or an
+/// imported file.
+/// </summary>
 /// <param name="Text">The text as it is registered.</param>
 /// <param name="References">The references of the referenced schema itself.</param>
 public sealed record ReferencedSchema(string Name, string Text, IReadOnlyList<ReferencedSchema> References);
 
 /// <summary>Options for the check whether one schema can read the data of another.</summary>
 /// <param name="ReaderIsOlder">
-/// True for a forward compatibility check: messages then call the reader "old" and the writer "new". Otherwise the names are swapped.
+/// True for a forward compatibility check: messages then call the reader "old" and the writer "new". Otherwise the
+/// names are swapped.
 /// </param>
 /// <param name="Lenient">
-/// JSON Schema only: properties may be added and removed regardless of the content model (<c>compatibilityPolicy=lenient</c>).
+/// JSON Schema only: properties may be added and removed regardless of the content model
+/// (<c>compatibilityPolicy=lenient</c>).
 /// </param>
 public sealed record ReadingCheck(bool ReaderIsOlder = false, bool Lenient = false)
 {
@@ -41,11 +46,14 @@ public abstract class ParsedSchema
     public abstract SchemaFormat Format { get; }
 
     /// <summary>
-    /// The text that a registry compares to decide whether two schemas are the same. Differences that never matter, such as white space, are removed.
+    /// The text that a registry compares to decide whether two schemas are the same. Differences that never matter,
+    /// such as white space, are removed.
     /// </summary>
     public abstract string CanonicalText { get; }
 
-    /// <summary>Like <see cref="CanonicalText"/>, and elements whose order has no meaning are sorted (<c>normalize=true</c>).</summary>
+    /// <summary>
+    /// Like <see cref="CanonicalText"/>, and elements whose order has no meaning are sorted (<c>normalize=true</c>).
+    /// </summary>
     public abstract string NormalizedText { get; }
 
     /// <summary>The name of the schema's record or message; null if it has none.</summary>
@@ -53,7 +61,8 @@ public abstract class ParsedSchema
 
     /// <summary>The text in one of the forms that a registry's <c>format</c> parameter names.</summary>
     /// <param name="format">
-    /// <c>resolved</c> writes the referenced types of an Avro schema out, <c>serialized</c> gives a Protobuf schema's descriptor in base64.
+    /// <c>resolved</c> writes the referenced types of an Avro schema out, <c>serialized</c> gives a Protobuf schema's
+    /// descriptor in base64.
     /// </param>
     /// <returns><see cref="CanonicalText"/> for every other value, as Confluent's registry does.</returns>
     public virtual string TextAs(string? format) => CanonicalText;
@@ -61,7 +70,8 @@ public abstract class ParsedSchema
     /// <summary>Whether data written with <paramref name="writer"/> can be read with this schema.</summary>
     /// <param name="writer">A schema of the same format.</param>
     /// <returns>One sentence for each problem, naming its place in the schema; empty if the data can be read.</returns>
-    public IReadOnlyList<string> FindProblemsReading(ParsedSchema writer) => FindProblemsReading(writer, new ReadingCheck());
+    public IReadOnlyList<string> FindProblemsReading(ParsedSchema writer) =>
+        FindProblemsReading(writer, new ReadingCheck());
 
     /// <inheritdoc cref="FindProblemsReading(ParsedSchema)"/>
     public IReadOnlyList<string> FindProblemsReading(ParsedSchema writer, ReadingCheck check)
@@ -76,16 +86,19 @@ public abstract class ParsedSchema
 
     /// <summary>Returns the codec that converts JSON to data of this schema and back. The codec is cached.</summary>
     /// <param name="messageIndexes">
-    /// Protobuf only: selects the message in the file, as <see cref="SchemaFrame.MessageIndexes"/> does; null or empty for the first message.
+    /// Protobuf only: selects the message in the file, as <see cref="SchemaFrame.MessageIndexes"/> does; null or empty
+    /// for the first message.
     /// </param>
     /// <exception cref="FormatException">The file has no such message.</exception>
     public abstract IJsonCodec CreateJsonCodec(IReadOnlyList<int>? messageIndexes = null);
 
     /// <summary>
-    /// Creates a reader that reads data of another schema with this one, like a consumer that knows only one version. Creating it costs as much as a
-    /// compatibility check, so keep it.
+    /// Creates a reader that reads data of another schema with this one, like a consumer that knows only one version.
+    /// Creating it costs as much as a compatibility check, so keep it.
     /// </summary>
-    /// <param name="writer">A schema of the same format. It need not be compatible: data that does not fit causes an error when it is read.</param>
+    /// <param name="writer">
+    /// A schema of the same format. It need not be compatible: data that does not fit causes an error when it is read.
+    /// </param>
     /// <param name="messageIndexes">Protobuf only: selects the data's message in the writer's file.</param>
     /// <exception cref="FormatException">One of the files has no such message.</exception>
     /// <exception cref="InvalidSchemaException">The schemas are too large to be compared.</exception>
@@ -101,16 +114,19 @@ public abstract class ParsedSchema
     }
 
     /// <summary>
-    /// Whether the bytes are exactly one value of this schema. To learn what is wrong, call the codec's <see cref="IJsonReader.Read"/>.
+    /// Whether the bytes are exactly one value of this schema. To learn what is wrong, call the codec's
+    /// <see cref="IJsonReader.Read"/>.
     /// </summary>
-    /// <param name="messageIndexes">As in <see cref="CreateJsonCodec"/>. The result is false if the file has no such message.</param>
+    /// <param name="messageIndexes">
+    /// As in <see cref="CreateJsonCodec"/>. The result is false if the file has no such message.
+    /// </param>
     public abstract bool IsData(ReadOnlySpan<byte> data, IReadOnlyList<int>? messageIndexes = null);
 
     /// <summary>Parses and checks the text of a schema.</summary>
     /// <param name="references">Every schema that the text refers to.</param>
     /// <param name="isRegistered">
-    /// True if the text comes from a registry. Rules that registries did not always enforce are then not checked: for example, an Avro default
-    /// may have the wrong type.
+    /// True if the text comes from a registry. Rules that registries did not always enforce are then not checked: for
+    /// example, an Avro default may have the wrong type.
     /// </param>
     /// <exception cref="InvalidSchemaException">The text is not a valid schema of that format.</exception>
     public static ParsedSchema Parse(
@@ -118,9 +134,12 @@ public abstract class ParsedSchema
     {
         ParsedSchema schema = format switch
         {
-            SchemaFormat.Avro => AvroSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
-            SchemaFormat.Json => JsonSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
-            SchemaFormat.Protobuf => ProtobufSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
+            SchemaFormat.Avro =>
+                AvroSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
+            SchemaFormat.Json =>
+                JsonSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
+            SchemaFormat.Protobuf =>
+                ProtobufSchema.Parse(SchemaText.CheckLengthAndTrimBom(text), references ?? [], isRegistered),
             _ => throw new ArgumentOutOfRangeException(nameof(format), format, "There is no such format."),
         };
         schema._referenced = references ?? [];

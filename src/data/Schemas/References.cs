@@ -6,7 +6,8 @@ internal static class References
     private const int MaxCount = 10_000;
 
     /// <summary>
-    /// Returns every referenced schema once, each after the schemas that it refers to. If several have the same name, the first is used.
+    /// Returns every referenced schema once, each after the schemas that it refers to. If several have the same name,
+    /// the first is used.
     /// </summary>
     /// <exception cref="InvalidSchemaException">The references are circular, or there are too many.</exception>
     public static IReadOnlyList<ReferencedSchema> SortByDependency(IReadOnlyList<ReferencedSchema> references)

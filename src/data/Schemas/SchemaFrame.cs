@@ -4,7 +4,8 @@ using System.Buffers.Binary;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Identifies the schema of a record's key or value: the registry's id or the schema's GUID, and for Protobuf the message in the file.
+/// Identifies the schema of a record's key or value: the registry's id or the schema's GUID, and for Protobuf the
+/// message in the file.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -40,7 +41,8 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
     public static SchemaFrame OfId(int id, params IReadOnlyList<int> messageIndexes) => new(id, null, messageIndexes);
 
     /// <summary>A frame that names the schema by its GUID. The indexes are for Protobuf only.</summary>
-    public static SchemaFrame OfGuid(Guid guid, params IReadOnlyList<int> messageIndexes) => new(null, guid, messageIndexes);
+    public static SchemaFrame OfGuid(Guid guid, params IReadOnlyList<int> messageIndexes) =>
+        new(null, guid, messageIndexes);
 
     /// <summary>Reads a frame from the start of a key or value, or from a header's value.</summary>
     /// <param name="length">The length of the frame. The data follows it.</param>

@@ -4,9 +4,12 @@ using System.Text;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Writes JSON in a canonical form: without white space, and with characters instead of unnecessary escapes.</summary>
+/// <summary>
+/// Writes JSON in a canonical form: without white space, and with characters instead of unnecessary escapes.
+/// </summary>
 /// <remarks>
-/// Equal keys must have equal bytes whatever JSON library the client uses, because partitioning and compaction compare bytes. Numbers stay unchanged.
+/// Equal keys must have equal bytes whatever JSON library the client uses, because partitioning and compaction compare
+/// bytes. Numbers stay unchanged.
 /// </remarks>
 internal static class CompactJson
 {

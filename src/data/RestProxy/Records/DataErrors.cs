@@ -28,26 +28,36 @@ internal static class DataErrors
         new(40801, $"The record's {GetPartName(part)} cannot be read: {reason}", cause);
 
     /// <summary>The registry failed to look up or register a schema.</summary>
-    public static RejectedException FromRegistryError(KeyOrValue part, RegistryException cause) => cause.ErrorCode switch
-    {
-        // The registry did not respond. The request itself is not at fault.
-        0 => new(40801, $"Schema registration or lookup failed for the {GetPartName(part)}: {cause.Message}", cause),
-        StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or Forbidden => new(Forbidden, cause.Message, cause),
-        // The registry is busy or short of memory. A client would take status 422 for a bad record, and drop it.
-        StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable => new(cause.ErrorCode, cause.Message, cause),
-        42201 => InvalidSchema(part, cause.Message, cause),
-        _ => new(42207, $"Error serializing message. The schema registry refuses the schema of the {GetPartName(part)}: {cause.Message}", cause),
-    };
+    public static RejectedException FromRegistryError(KeyOrValue part, RegistryException cause) =>
+        cause.ErrorCode switch
+        {
+            // The registry did not respond. The request itself is not at fault.
+            0 => new(
+                40801, $"Schema registration or lookup failed for the {GetPartName(part)}: {cause.Message}", cause),
+            StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or Forbidden =>
+                new(Forbidden, cause.Message, cause),
+            // The registry is busy or short of memory. A client would take status 422 for a bad record, and drop it.
+            StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable =>
+                new(cause.ErrorCode, cause.Message, cause),
+            42201 => InvalidSchema(part, cause.Message, cause),
+            _ => new(
+                42207,
+                $"Error serializing message. The schema registry refuses the schema of the {GetPartName(part)}: {cause.Message}",
+                cause),
+        };
 
     /// <summary>Whether the error is temporary: the registry failed, and the same data may be readable later.</summary>
-    public static bool IsTransient(RejectedException error) => error.InnerException is RegistryException cause && IsTransient(cause);
+    public static bool IsTransient(RejectedException error) =>
+        error.InnerException is RegistryException cause && IsTransient(cause);
 
     /// <summary>Whether the error is temporary, so that the same request may succeed later.</summary>
     public static bool IsTransient(RegistryException error) => GetHttpStatus(error)
-        is 0 or StatusCodes.Status408RequestTimeout or StatusCodes.Status429TooManyRequests or >= StatusCodes.Status500InternalServerError;
+        is 0 or StatusCodes.Status408RequestTimeout or StatusCodes.Status429TooManyRequests
+            or >= StatusCodes.Status500InternalServerError;
 
     /// <summary>A code is an HTTP status, with or without two more digits.</summary>
-    private static int GetHttpStatus(RegistryException error) => error.ErrorCode > MaxHttpStatus ? error.ErrorCode / 100 : error.ErrorCode;
+    private static int GetHttpStatus(RegistryException error) =>
+        error.ErrorCode > MaxHttpStatus ? error.ErrorCode / 100 : error.ErrorCode;
 
     private static string GetPartName(KeyOrValue part) => part == KeyOrValue.Key ? "key" : "value";
 }

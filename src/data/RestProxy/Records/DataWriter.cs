@@ -38,13 +38,16 @@ internal sealed class DataWriter
     public EmbeddedFormat Format { get; }
 
     /// <summary>
-    /// Null for a format without schemas. Its version is null if the request gives a schema id and the registry reports no version.
+    /// Null for a format without schemas. Its version is null if the request gives a schema id and the registry reports
+    /// no version.
     /// </summary>
     public RegisteredSchema? Schema { get; }
 
     /// <summary>Appends the bytes of a key or value.</summary>
     /// <returns>False for a JSON null, which means no key, or a tombstone value. Nothing is appended then.</returns>
-    /// <exception cref="RejectedException">The JSON does not fit. What was appended until then is incomplete.</exception>
+    /// <exception cref="RejectedException">
+    /// The JSON does not fit. What was appended until then is incomplete.
+    /// </exception>
     public bool Write(JsonElement json, IBufferWriter<byte> destination)
     {
         if (json.ValueKind is JsonValueKind.Null or JsonValueKind.Undefined)

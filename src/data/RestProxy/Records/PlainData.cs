@@ -37,7 +37,8 @@ internal static class PlainData
     }
 
     /// <exception cref="FormatException">The JSON is no string.</exception>
-    public static void WriteString(JsonElement json, IBufferWriter<byte> destination) => destination.Write(GetUtf8String(json, "a string"));
+    public static void WriteString(JsonElement json, IBufferWriter<byte> destination) =>
+        destination.Write(GetUtf8String(json, "a string"));
 
     /// <summary>Invalid UTF-8 is shown with replacement characters, as in Kafka's own consumers.</summary>
     public static void ReadString(ReadOnlySpan<byte> data, Utf8JsonWriter json)

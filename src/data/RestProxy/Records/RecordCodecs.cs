@@ -3,7 +3,9 @@ using Milena.Schemas;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Turns the JSON of requests into the keys and values of records, and back. Safe for several threads.</summary>
+/// <summary>
+/// Turns the JSON of requests into the keys and values of records, and back. Safe for several threads.
+/// </summary>
 /// <remarks>A schema's writer is created once and cached, so later records need no wait.</remarks>
 internal sealed class RecordCodecs(ISchemaRegistry registry)
 {
@@ -19,12 +21,16 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         CreateSchemalessWriters(KeyOrValue.Value),
     ];
 
-    private readonly BoundedCache<(string Topic, KeyOrValue Part, SchemaChoice Choice), DataWriter> _writers = new(CacheSize);
+    private readonly BoundedCache<(string Topic, KeyOrValue Part, SchemaChoice Choice), DataWriter> _writers =
+        new(CacheSize);
 
-    /// <summary>Finds the writer for the format and schema of a request, and registers the schema if necessary.</summary>
+    /// <summary>
+    /// Finds the writer for the format and schema of a request, and registers the schema if necessary.
+    /// </summary>
     /// <param name="topic">Names the subject if the request does not.</param>
     /// <exception cref="RejectedException">The schema is invalid, or the registry does not know or take it.</exception>
-    public ValueTask<DataWriter> FindWriterAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation = default)
+    public ValueTask<DataWriter> FindWriterAsync(
+        string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation = default)
     {
         if (choice.Format is { HasSchema: false } format)
         {
@@ -40,10 +46,13 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     }
 
     /// <summary>Writes a key or value as one JSON value.</summary>
-    /// <param name="format">Any of the formats with schemas has the same effect, because the data itself names its schema.</param>
+    /// <param name="format">
+    /// Any of the formats with schemas has the same effect, because the data itself names its schema.
+    /// </param>
     /// <param name="headers">The record's headers, which may name the schema.</param>
     /// <exception cref="RejectedException">
-    /// The data is not of that format, or the registry does not know its schema. What was written until then is incomplete.
+    /// The data is not of that format, or the registry does not know its schema. What was written until then is
+    /// incomplete.
     /// </exception>
     public ValueTask WriteJsonAsync(
         Utf8JsonWriter json,
@@ -90,7 +99,9 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     private static DataWriter[] CreateSchemalessWriters(KeyOrValue part) =>
         [new(EmbeddedFormat.Binary, part), new(EmbeddedFormat.Json, part), new(EmbeddedFormat.String, part)];
 
-    /// <summary>Checks that the writer's schema still exists, because a record with a permanently deleted id cannot be read.</summary>
+    /// <summary>
+    /// Checks that the writer's schema still exists, because a record with a permanently deleted id cannot be read.
+    /// </summary>
     private async ValueTask<DataWriter> ReuseWriterAsync(
         DataWriter writer, string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
@@ -118,7 +129,8 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         }
     }
 
-    private async ValueTask<DataWriter> ResolveWriterAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
+    private async ValueTask<DataWriter> ResolveWriterAsync(
+        string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
         RegisteredSchema schema;
         try
@@ -133,16 +145,19 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         if (choice.Format is { } format && format.SchemaFormat != schema.Schema.Format)
         {
             throw DataErrors.InvalidSchema(
-                part, $"Schema {schema.Id} is one for {schema.Schema.Format.Embedded.Name}, and the data is {format.Name}.");
+                part,
+                $"Schema {schema.Id} is one for {schema.Schema.Format.Embedded.Name}, and the data is {format.Name}.");
         }
 
-        // Cache "latest" under the resolved id and version: the latest schema may change, but the writer of a given schema does not.
+        // Cache "latest" under the resolved id and version: the latest schema may change, but the writer of a given
+        // schema does not.
         var resolvedChoice = choice.IsNewest ? choice with { Id = schema.Id, Version = schema.Version } : choice;
         var cacheKey = (topic, part, resolvedChoice);
         if (!_writers.TryGet(cacheKey, out var writer))
         {
             writer = new DataWriter(schema, schema.Schema.CreateJsonCodec(), part);
-            // The lookup makes a remote registry's client cache the id, so that the writer can be reused during an outage.
+            // The lookup makes a remote registry's client cache the id, so that the writer can be reused during an
+            // outage.
             if (choice.IsNewest || await IsRegisteredAsync(schema, cancellation))
             {
                 _writers.Add(cacheKey, writer, EntrySize + (choice.Text?.Length ?? 0));
@@ -152,7 +167,8 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         return writer;
     }
 
-    private async ValueTask<RegisteredSchema> GetOrRegisterSchemaAsync(string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
+    private async ValueTask<RegisteredSchema> GetOrRegisterSchemaAsync(
+        string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation)
     {
         var usesTopicName = choice.Strategy == SubjectNameStrategy.TopicName;
         if (choice.Id is { } id)
@@ -164,7 +180,8 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
 
         if (choice.Text is not { } text)
         {
-            return await registry.GetVersionAsync(choice.ResolveSubject(topic, part, null), choice.Version, cancellation);
+            return await registry.GetVersionAsync(
+                choice.ResolveSubject(topic, part, null), choice.Version, cancellation);
         }
 
         if (choice.Format is not { } embeddedFormat)
@@ -193,19 +210,25 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     }
 
     private async ValueTask WriteWithSchemaAsync(
-        Utf8JsonWriter json, KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+        Utf8JsonWriter json,
+        KeyOrValue part,
+        byte[] data,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        CancellationToken cancellation)
     {
         var headerName = part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         var header = FindLastHeader(headers, headerName);
         if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out var length))
         {
-            throw DataErrors.Unreadable(part, "It does not begin with the id of a schema, so it was written without a schema registry.");
+            throw DataErrors.Unreadable(
+                part, "It does not begin with the id of a schema, so it was written without a schema registry.");
         }
 
         try
         {
             var schema = (await GetSchemaAsync(frame!, cancellation)).Schema;
-            if (schema.Format == SchemaFormat.Protobuf && !SchemaFrame.TryRead(header ?? data, SchemaFormat.Protobuf, out frame, out length))
+            if (schema.Format == SchemaFormat.Protobuf
+                && !SchemaFrame.TryRead(header ?? data, SchemaFormat.Protobuf, out frame, out length))
             {
                 throw new FormatException("It does not name its message in the schema.");
             }

@@ -2,10 +2,12 @@ using Milena.Schemas;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>What a request says about the format and the schema of keys or values. Equal choices have the same writer.</summary>
+/// <summary>
+/// What a request says about the format and the schema of keys or values. Equal choices have the same writer.
+/// </summary>
 /// <remarks>
-/// At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is given. Without any, a format with schemas takes
-/// the newest of the subject.
+/// At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is given. Without any, a format with
+/// schemas takes the newest of the subject.
 /// </remarks>
 internal readonly record struct SchemaChoice
 {
@@ -28,7 +30,9 @@ internal readonly record struct SchemaChoice
     /// <summary>Whether the choice means the latest version, and so may resolve to another schema later.</summary>
     internal bool IsNewest => Id is null && Version is null && Text is null;
 
-    /// <exception cref="RejectedException">The strategy needs the name of a schema that is not known yet, or has none.</exception>
+    /// <exception cref="RejectedException">
+    /// The strategy needs the name of a schema that is not known yet, or has none.
+    /// </exception>
     internal string ResolveSubject(string topic, KeyOrValue part, ParsedSchema? schema)
     {
         if (Subject is not null)

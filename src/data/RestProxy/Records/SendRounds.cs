@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>An awaitable that groups concurrent requests into rounds, so that their records share batches. Thread-safe.</summary>
+/// <summary>
+/// An awaitable that groups concurrent requests into rounds, so that their records share batches. Thread-safe.
+/// </summary>
 /// <remarks>
 /// A producer without linger sends a record before the next request is read, and a batch costs more than a request.
 /// A round is queued behind the thread pool's pending work, and then resumes its requests one after the other.

@@ -18,15 +18,21 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         routes.Delete(InstancePath, DeleteInstanceAsync);
         routes.Post($"{InstancePath}/subscription", SubscribeAsync);
         routes.Get($"{InstancePath}/subscription", GetSubscriptionAsync);
-        routes.Delete($"{InstancePath}/subscription", context => UseReaderAndRespondAsync(context, reader => reader.UnsubscribeAsync()));
+        routes.Delete(
+            $"{InstancePath}/subscription",
+            context => UseReaderAndRespondAsync(context, reader => reader.UnsubscribeAsync()));
         routes.Post($"{InstancePath}/assignments", AssignPartitionsAsync);
         routes.Get($"{InstancePath}/assignments", GetAssignmentAsync);
         routes.Get($"{InstancePath}/records", ReadRecordsAsync);
         routes.Post($"{InstancePath}/offsets", CommitOffsetsAsync);
         routes.Get($"{InstancePath}/offsets", GetCommittedOffsetsAsync);
         routes.Post($"{InstancePath}/positions", SeekToPositionsAsync);
-        routes.Post($"{InstancePath}/positions/beginning", context => SeekPartitionsAsync(context, (consumer, partition) => consumer.SeekToBeginning(partition)));
-        routes.Post($"{InstancePath}/positions/end", context => SeekPartitionsAsync(context, (consumer, partition) => consumer.SeekToEnd(partition)));
+        routes.Post(
+            $"{InstancePath}/positions/beginning",
+            context => SeekPartitionsAsync(context, (consumer, partition) => consumer.SeekToBeginning(partition)));
+        routes.Post(
+            $"{InstancePath}/positions/end",
+            context => SeekPartitionsAsync(context, (consumer, partition) => consumer.SeekToEnd(partition)));
     }
 
     private async Task CreateInstanceAsync(HttpContext context)
@@ -36,9 +42,11 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         var settings = body is null ? new InstanceSettings() : InstanceSettings.Read(body.RootElement);
         var name = await instances.CreateAsync(context, group, settings);
         // An instance lives in this process, so its requests must come back here.
-        var url = upstream.Options.AdvertisedUrl?.ToString().TrimEnd('/') ?? $"{context.Request.Scheme}://{context.Request.Host}";
+        var url = upstream.Options.AdvertisedUrl?.ToString().TrimEnd('/')
+            ?? $"{context.Request.Scheme}://{context.Request.Host}";
         await context.WriteJsonAsync(
-            new InstanceResponse(name, $"{url}/consumers/{Uri.EscapeDataString(group)}/instances/{Uri.EscapeDataString(name)}"),
+            new InstanceResponse(
+                name, $"{url}/consumers/{Uri.EscapeDataString(group)}/instances/{Uri.EscapeDataString(name)}"),
             V2Json.Relaxed.InstanceResponse);
     }
 
@@ -89,7 +97,8 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
     {
         IReadOnlyCollection<TopicPartition> partitions = [];
         await UseReaderAsync(context, reader => RunSynchronously(() => partitions = reader.Assignment));
-        var entries = SortPartitions(partitions).Select(partition => new PartitionBody(partition.Topic, partition.Partition));
+        var entries = SortPartitions(partitions)
+            .Select(partition => new PartitionBody(partition.Topic, partition.Partition));
         await context.WriteJsonAsync(new PartitionsBody([.. entries]), V2Json.Relaxed.PartitionsBody);
     }
 
@@ -133,10 +142,15 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
     private async Task GetCommittedOffsetsAsync(HttpContext context)
     {
         using var body = await context.ReadDocumentAsync();
-        var partitions = body is null ? null : GetDistinctPartitions(body.RootElement.ReadAs(V2Json.Relaxed.PartitionsBody));
+        var partitions = body is null
+            ? null
+            : GetDistinctPartitions(body.RootElement.ReadAs(V2Json.Relaxed.PartitionsBody));
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets = null!;
         // Without a body, report all assigned partitions: many HTTP clients cannot send a body with GET.
-        await UseReaderAsync(context, async reader => offsets = await reader.CommittedAsync(partitions ?? reader.Assignment, context.RequestAborted));
+        await UseReaderAsync(
+            context,
+            async reader =>
+                offsets = await reader.CommittedAsync(partitions ?? reader.Assignment, context.RequestAborted));
         var entries = SortPartitions(offsets.Keys).Select(partition =>
         {
             var committed = offsets[partition];
@@ -182,9 +196,11 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         });
     }
 
-    private ConsumerInstance GetInstance(HttpContext context) => instances.Find(context.Caller()?.Principal, GetGroupId(context), GetInstanceName(context));
+    private ConsumerInstance GetInstance(HttpContext context) =>
+        instances.Find(context.Caller()?.Principal, GetGroupId(context), GetInstanceName(context));
 
-    private Task UseReaderAsync(HttpContext context, Func<InstanceReader, Task> work) => GetInstance(context).UseAsync(work, context.RequestAborted);
+    private Task UseReaderAsync(HttpContext context, Func<InstanceReader, Task> work) =>
+        GetInstance(context).UseAsync(work, context.RequestAborted);
 
     private async Task UseReaderAndRespondAsync(HttpContext context, Func<InstanceReader, Task> work)
     {
@@ -200,7 +216,8 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
         [.. body.Partitions.Select(partition => new TopicPartition(partition.Topic, partition.Partition)).Distinct()];
 
     private static IEnumerable<TopicPartition> SortPartitions(IEnumerable<TopicPartition> partitions) =>
-        partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition);
+        partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal)
+            .ThenBy(partition => partition.Partition);
 
     private static Task RunSynchronously(Action work)
     {

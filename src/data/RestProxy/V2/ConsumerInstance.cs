@@ -78,7 +78,9 @@ internal sealed class ConsumerInstance
 
     /// <summary>Adds records to a response until it has enough or the time is over.</summary>
     /// <param name="timeout">Null for the instance's timeout, which is also the upper limit.</param>
-    /// <exception cref="RejectedException">The next record cannot be shown in the instance's format. The next request continues after it.</exception>
+    /// <exception cref="RejectedException">
+    /// The next record cannot be shown in the instance's format. The next request continues after it.
+    /// </exception>
     public Task ReadAsync(RecordsResponse response, TimeSpan? timeout, CancellationToken cancellation) => UseAsync(
         async reader =>
         {
@@ -99,7 +101,9 @@ internal sealed class ConsumerInstance
         cancellation);
 
     /// <summary>Leaves the group. A request that waits for records gets those that it has.</summary>
-    /// <param name="isDone">Whether the client deleted the instance, which means that it has processed the records that it received.</param>
+    /// <param name="isDone">
+    /// Whether the client deleted the instance, which means that it has processed the records that it received.
+    /// </param>
     public async Task CloseAsync(bool isDone)
     {
         await _ending.CancelAsync();
@@ -166,7 +170,8 @@ internal sealed class ConsumerInstance
         await _idling;
     }
 
-    private async Task FillResponseAsync(InstanceReader reader, RecordsResponse response, TimeSpan timeout, CancellationToken cancellation)
+    private async Task FillResponseAsync(
+        InstanceReader reader, RecordsResponse response, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = _options.Time.GetTimestamp();
         var addedRecords = new List<ConsumedRecord<byte[], byte[]>>();
@@ -209,9 +214,14 @@ internal sealed class ConsumerInstance
         reader.EndRead(addedRecords);
     }
 
-    /// <returns>False if the response is full, or the record is unreadable. In that case the next request reports the error.</returns>
+    /// <returns>
+    /// False if the response is full, or the record is unreadable. In that case the next request reports the error.
+    /// </returns>
     private static async ValueTask<bool> TryAddRecordAsync(
-        InstanceReader reader, RecordsResponse response, ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
+        InstanceReader reader,
+        RecordsResponse response,
+        ConsumedRecord<byte[], byte[]> record,
+        CancellationToken cancellation)
     {
         try
         {
@@ -229,7 +239,9 @@ internal sealed class ConsumerInstance
         {
             reader.Progress.MarkDelivered([record]);
             throw new RejectedException(
-                e.ErrorCode, $"{record.TopicPartition}, offset {record.Offset}: {e.Message} The next request goes on behind it.", e);
+                e.ErrorCode,
+                $"{record.TopicPartition}, offset {record.Offset}: {e.Message} The next request goes on behind it.",
+                e);
         }
         catch
         {

@@ -12,7 +12,9 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
     private bool _isDisposed;
 
     /// <returns>The name of the new instance.</returns>
-    /// <exception cref="RejectedException">The group already has an instance of that name on this proxy, or there are too many instances.</exception>
+    /// <exception cref="RejectedException">
+    /// The group already has an instance of that name on this proxy, or there are too many instances.
+    /// </exception>
     public async Task<string> CreateAsync(HttpContext context, string group, InstanceSettings settings)
     {
         var (client, share) = await upstream.RentClientAsync(context);
@@ -22,7 +24,8 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
             AddInstance(
                 (context.Caller()?.Principal, group, name),
                 key => new ConsumerInstance(
-                    client, group, settings with { Name = name }, upstream.Options, logger, instance => _ = ExpireInstanceAsync(key, instance), share));
+                    client, group, settings with { Name = name }, upstream.Options, logger,
+                    instance => _ = ExpireInstanceAsync(key, instance), share));
             return name;
         }
         catch
@@ -70,7 +73,9 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
         await Task.WhenAll(all.Select(instance => instance.CloseAsync(isDone: false)));
     }
 
-    private void AddInstance((Principal? User, string Group, string Name) key, Func<(Principal? User, string Group, string Name), ConsumerInstance> create)
+    private void AddInstance(
+        (Principal? User, string Group, string Name) key,
+        Func<(Principal? User, string Group, string Name), ConsumerInstance> create)
     {
         lock (_lock)
         {
@@ -120,9 +125,11 @@ internal sealed partial class ConsumerInstances(Upstream upstream, ILogger logge
     }
 
     [LoggerMessage(
-        Level = LogLevel.Information, Message = "The consumer instance {Name} of the group {Group} has ended: no request came for {Timeout}")]
+        Level = LogLevel.Information,
+        Message = "The consumer instance {Name} of the group {Group} has ended: no request came for {Timeout}")]
     private static partial void Expired(ILogger logger, string name, string group, TimeSpan timeout);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The consumer instance {Name} of the group {Group} did not end in order")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The consumer instance {Name} of the group {Group} did not end in order")]
     private static partial void NotEnded(ILogger logger, Exception cause, string name, string group);
 }

@@ -6,22 +6,27 @@ using Milena.Platform;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>The consumer behind an instance. It is used by one request at a time, and by <see cref="IdleAsync"/> between them.</summary>
+/// <summary>
+/// The consumer behind an instance. It is used by one request at a time, and by <see cref="IdleAsync"/> between them.
+/// </summary>
 /// <remarks>
-/// Between requests it keeps taking part in its group, or other members would wait for a client that seldom reads. It then prefetches a few records,
-/// and keeps its position in partitions that a rebalance revokes and assigns again.
+/// Between requests it keeps taking part in its group, or other members would wait for a client that seldom reads. It
+/// then prefetches a few records, and keeps its position in partitions that a rebalance revokes and assigns again.
 /// </remarks>
 internal sealed partial class InstanceReader : IAsyncDisposable
 {
     private const int MaxBufferedBytes = 2 << 20;
 
     /// <summary>
-    /// How long after a read the instance starts to follow rebalances without its client, and how often offsets are committed
-    /// (<c>auto.commit.interval.ms</c>).
+    /// How long after a read the instance starts to follow rebalances without its client, and how often offsets are
+    /// committed (<c>auto.commit.interval.ms</c>).
     /// </summary>
     private static readonly TimeSpan MaintenanceInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long the first request waits for the group. Without that, clients would take its empty response for an empty topic.</summary>
+    /// <summary>
+    /// How long the first request waits for the group. Without that, clients would take its empty response for an empty
+    /// topic.
+    /// </summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(10);
@@ -39,7 +44,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     private IReadOnlyList<string> _topics = [];
     private Regex? _pattern;
 
-    public InstanceReader(MilenaClient client, string group, InstanceSettings settings, TimeProvider time, ILogger logger)
+    public InstanceReader(
+        MilenaClient client, string group, InstanceSettings settings, TimeProvider time, ILogger logger)
     {
         _group = group;
         _isAutoCommitEnabled = settings.IsCommitting;
@@ -64,7 +70,9 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     /// <summary>Whether the instance has subscribed and still waits for its first assignment.</summary>
     private bool IsJoining => _isSubscribed && !_joined.IsCancellationRequested;
 
-    /// <summary>Begins a read. A new read means that the client has processed the records of the previous one.</summary>
+    /// <summary>
+    /// Begins a read. A new read means that the client has processed the records of the previous one.
+    /// </summary>
     public async Task BeginReadAsync(CancellationToken cancellation)
     {
         Progress.MarkProcessed();
@@ -90,7 +98,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits for the first assignment after a subscription. It waits only once, because a group may have more members than partitions.
+    /// Waits for the first assignment after a subscription. It waits only once, because a group may have more members
+    /// than partitions.
     /// </summary>
     public async Task WaitForGroupAsync(CancellationToken cancellation)
     {
@@ -101,7 +110,10 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         }
     }
 
-    /// <summary>Takes the next buffered record. Takes none while joining, because the buffer may hold records of the previous subscription.</summary>
+    /// <summary>
+    /// Takes the next buffered record. Takes none while joining, because the buffer may hold records of the previous
+    /// subscription.
+    /// </summary>
     public bool TryTake(out ConsumedRecord<byte[], byte[]> record)
     {
         record = null!;
@@ -151,7 +163,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     }
 
     /// <summary>The topics that the instance is subscribed to.</summary>
-    public async Task<IReadOnlyList<string>> ListSubscribedTopicsAsync(AdminClient admin, CancellationToken cancellation)
+    public async Task<IReadOnlyList<string>> ListSubscribedTopicsAsync(
+        AdminClient admin, CancellationToken cancellation)
     {
         if (_pattern is null)
         {
@@ -178,15 +191,19 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         unassigned.ForEach(Progress.ResetPartition);
     }
 
-    public async Task SeekAsync(TopicPartition partition, Action<Consumer<byte[], byte[]>, TopicPartition> seek, CancellationToken cancellation)
+    public async Task SeekAsync(
+        TopicPartition partition, Action<Consumer<byte[], byte[]>, TopicPartition> seek, CancellationToken cancellation)
     {
         await WaitForGroupAsync(cancellation);
         seek(_consumer, partition);
         Progress.ResetPartition(partition);
     }
 
-    /// <param name="offsets">The offset of the next record to read, for each partition; null to commit all that the client has received.</param>
-    public async Task CommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets, CancellationToken cancellation)
+    /// <param name="offsets">
+    /// The offset of the next record to read, for each partition; null to commit all that the client has received.
+    /// </param>
+    public async Task CommitAsync(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets, CancellationToken cancellation)
     {
         if (offsets is null)
         {
@@ -204,7 +221,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
 
     /// <summary>Takes part in the group between requests.</summary>
     /// <remarks>A failure is reported by the next request for records.</remarks>
-    public Task IdleAsync(CancellationToken stop) => SupervisedLoop.Ends(error => _idleFailure = error).RunAsync(() => FollowGroupAsync(stop), stop);
+    public Task IdleAsync(CancellationToken stop) =>
+        SupervisedLoop.Ends(error => _idleFailure = error).RunAsync(() => FollowGroupAsync(stop), stop);
 
     private async Task FollowGroupAsync(CancellationToken stop)
     {
@@ -234,7 +252,13 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         await _consumer.DisposeAsync();
     }
 
-    private RebalanceCallbacks Callbacks => new() { Assigned = OnPartitionsAssignedAsync, Revoked = OnPartitionsRevokedAsync, Lost = OnPartitionsLostAsync };
+    private RebalanceCallbacks Callbacks =>
+        new()
+        {
+            Assigned = OnPartitionsAssignedAsync,
+            Revoked = OnPartitionsRevokedAsync,
+            Lost = OnPartitionsLostAsync,
+        };
 
     private static void ThrowIfMixedSubscription(bool isMixed)
     {
@@ -320,8 +344,12 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         _committedAt = _time.GetTimestamp();
     }
 
-    /// <summary>Commits automatically. No request asked for it, so a failure is only logged, and the group reads those records again.</summary>
-    private async Task AutoCommitAsync(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+    /// <summary>
+    /// Commits automatically. No request asked for it, so a failure is only logged, and the group reads those records
+    /// again.
+    /// </summary>
+    private async Task AutoCommitAsync(
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(CommitTimeout, _time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
@@ -339,6 +367,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A consumer instance of the group {Group} could not commit its offsets: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A consumer instance of the group {Group} could not commit its offsets: {Reason}")]
     private static partial void NotCommitted(ILogger logger, string group, string reason);
 }

@@ -32,7 +32,8 @@ internal sealed record InstanceSettings
     {
         if (json.ValueKind != JsonValueKind.Object)
         {
-            throw V2Errors.Malformed("The request's body must be a JSON object, such as {\"name\": \"my_instance\", \"format\": \"json\"}.");
+            throw V2Errors.Malformed(
+                "The request's body must be a JSON object, such as {\"name\": \"my_instance\", \"format\": \"json\"}.");
         }
 
         var settings = new InstanceSettings();
@@ -61,7 +62,10 @@ internal sealed record InstanceSettings
                     settings = settings with { MinBytes = ParseMinBytes(field.Name, text) };
                     break;
                 case "consumer.request.timeout.ms" or "requestWaitMs":
-                    settings = settings with { ReadTimeout = TimeSpan.FromMilliseconds(ParseInteger(field.Name, text)) };
+                    settings = settings with
+                    {
+                        ReadTimeout = TimeSpan.FromMilliseconds(ParseInteger(field.Name, text)),
+                    };
                     break;
                 default:
                     throw V2Errors.UnknownField(field.Name);
@@ -135,7 +139,8 @@ internal sealed record InstanceSettings
 
     private static int ParseInteger(string name, string text, int lowest = 0)
     {
-        if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < lowest)
+        if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            || number < lowest)
         {
             throw V2Errors.InvalidConsumer($"{name} must be a whole number from {lowest} on, not {text}.");
         }

@@ -2,7 +2,10 @@ using System.Text.Json;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>Reads the text of a request's fields. The parser accepts invalid UTF-8 and unpaired surrogates, which fail only here.</summary>
+/// <summary>
+/// Reads the text of a request's fields. The parser accepts invalid UTF-8 and unpaired surrogates, which fail only
+/// here.
+/// </summary>
 internal static class JsonFields
 {
     /// <exception cref="RejectedException">The name is not valid Unicode.</exception>

@@ -17,7 +17,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         routes.Post("/topics/{topic}", context => ProduceAsync(context, partition: null))
             .WithMetadata(new InlineHandler((context, body) => TryProduceSingleAsync(context, body, partition: null)));
         routes.Post("/topics/{topic}/partitions/{partition}", context => ProduceAsync(context, context.GetPartition()))
-            .WithMetadata(new InlineHandler((context, body) => TryProduceSingleAsync(context, body, context.GetPartition())));
+            .WithMetadata(
+                new InlineHandler((context, body) => TryProduceSingleAsync(context, body, context.GetPartition())));
     }
 
     /// <summary>Serves one record without a schema for a known topic.</summary>
@@ -50,7 +51,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     private async Task ProduceAsync(HttpContext context, int? partition)
     {
         var topic = context.GetTopic();
-        var request = await ProduceRequest.ReadAsync(context, await upstream.GetCodecsAsync(context), topic, context.GetRequestFormat());
+        var request = await ProduceRequest.ReadAsync(
+            context, await upstream.GetCodecsAsync(context), topic, context.GetRequestFormat());
         var producer = await upstream.GetProducerAsync(context);
         if (!await TopicExistsAsync(producer, topic, context)
             && !await TopicCreation.TryWaitForTopicAsync(producer, topic, upstream.Options, context.RequestAborted))
@@ -61,14 +63,20 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         await SendRecordsAndRespondAsync(context, producer, request, topic, partition);
     }
 
-    private static async Task SendRecordsAndRespondAsync(HttpContext context, Producer producer, ProduceRequest request, string topic, int? partition)
+    private static async Task SendRecordsAndRespondAsync(
+        HttpContext context, Producer producer, ProduceRequest request, string topic, int? partition)
     {
         // Send all records before awaiting the first result, so that they are batched and keep their order.
         var pendingSends = new List<ValueTask<RecordPosition>>(request.Count);
         for (var index = 0; index < request.Count; index++)
         {
             var record = request[index];
-            pendingSends.Add(SendRecordAsync(producer, topic, record with { Partition = record.Partition ?? partition }, context.RequestAborted));
+            pendingSends.Add(
+                SendRecordAsync(
+                    producer,
+                    topic,
+                    record with { Partition = record.Partition ?? partition },
+                    context.RequestAborted));
         }
 
         var responses = new List<SentResponse>(pendingSends.Count);
@@ -85,7 +93,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             }
         }
 
-        if (partition is not null && responses.TrueForAll(response => response.ErrorCode == V2Errors.PartitionNotFoundCode))
+        if (partition is not null
+            && responses.TrueForAll(response => response.ErrorCode == V2Errors.PartitionNotFoundCode))
         {
             throw V2Errors.PartitionNotFound(context);
         }
@@ -132,12 +141,14 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
     }
 
-    private static ValueTask<RecordPosition> SendRecordAsync(Producer producer, string topic, SentRecord record, CancellationToken cancellation)
+    private static ValueTask<RecordPosition> SendRecordAsync(
+        Producer producer, string topic, SentRecord record, CancellationToken cancellation)
     {
         try
         {
             return producer.SendAsync(
-                topic, record.Key, record.Value, SentBytes.Serde, SentBytes.Serde, partition: record.Partition, cancellation: cancellation);
+                topic, record.Key, record.Value, SentBytes.Serde, SentBytes.Serde, partition: record.Partition,
+                cancellation: cancellation);
         }
         catch (ClientException e)
         {

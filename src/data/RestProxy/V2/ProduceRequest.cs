@@ -8,7 +8,9 @@ namespace Milena.RestProxy.V2;
 /// <summary>A record as it is sent. Its bytes lie in the buffer of its request.</summary>
 internal readonly record struct SentRecord(int? Partition, ReadOnlyMemory<byte>? Key, ReadOnlyMemory<byte>? Value);
 
-/// <summary>Reads <c>{"key_schema": ..., "value_schema": ..., "records": [{"key": ..., "value": ..., "partition": 0}]}</c>.</summary>
+/// <summary>
+/// Reads <c>{"key_schema": ..., "value_schema": ..., "records": [{"key": ..., "value": ..., "partition": 0}]}</c>.
+/// </summary>
 /// <remarks>The whole request is parsed before any record is sent, so an invalid request sends nothing.</remarks>
 internal sealed class ProduceRequest
 {
@@ -27,10 +29,14 @@ internal sealed class ProduceRequest
 
     public int Count => _records.Count;
 
-    public SentRecord this[int index] => new(_records[index].Partition, SliceBuffer(_records[index].Key), SliceBuffer(_records[index].Value));
+    public SentRecord this[int index] =>
+        new(_records[index].Partition, SliceBuffer(_records[index].Key), SliceBuffer(_records[index].Value));
 
-    /// <exception cref="RejectedException">The body is no such JSON, or a key or value does not fit its format or schema.</exception>
-    public static async Task<ProduceRequest> ReadAsync(HttpContext context, RecordCodecs codecs, string topic, EmbeddedFormat format)
+    /// <exception cref="RejectedException">
+    /// The body is no such JSON, or a key or value does not fit its format or schema.
+    /// </exception>
+    public static async Task<ProduceRequest> ReadAsync(
+        HttpContext context, RecordCodecs codecs, string topic, EmbeddedFormat format)
     {
         using var body = await ParseBodyAsync(context);
         return await ReadAsync(ReadFields(body.RootElement), codecs, topic, format, context.RequestAborted);
@@ -39,8 +45,11 @@ internal sealed class ProduceRequest
     /// <summary>Reads a body that has one record.</summary>
     /// <param name="format">One without schemas.</param>
     /// <returns>Null if the body has several records, or is not plain JSON.</returns>
-    /// <exception cref="RejectedException">The JSON has another shape, or the key or value does not fit the format.</exception>
-    public static async ValueTask<ProduceRequest?> TryReadSingleAsync(byte[] json, RecordCodecs codecs, string topic, EmbeddedFormat format)
+    /// <exception cref="RejectedException">
+    /// The JSON has another shape, or the key or value does not fit the format.
+    /// </exception>
+    public static async ValueTask<ProduceRequest?> TryReadSingleAsync(
+        byte[] json, RecordCodecs codecs, string topic, EmbeddedFormat format)
     {
         try
         {
@@ -64,8 +73,10 @@ internal sealed class ProduceRequest
         Fields fields, RecordCodecs codecs, string topic, EmbeddedFormat format, CancellationToken cancellation)
     {
         var request = new ProduceRequest();
-        var keyWriter = await FindWriterAsync(codecs, topic, KeyOrValue.Key, format, fields.KeySchema, fields.KeySchemaId, cancellation);
-        var valueWriter = await FindWriterAsync(codecs, topic, KeyOrValue.Value, format, fields.ValueSchema, fields.ValueSchemaId, cancellation);
+        var keyWriter = await FindWriterAsync(
+            codecs, topic, KeyOrValue.Key, format, fields.KeySchema, fields.KeySchemaId, cancellation);
+        var valueWriter = await FindWriterAsync(
+            codecs, topic, KeyOrValue.Value, format, fields.ValueSchema, fields.ValueSchemaId, cancellation);
         request.KeySchemaId = keyWriter?.Schema?.Id;
         request.ValueSchemaId = valueWriter?.Schema?.Id;
         foreach (var record in fields.Records.EnumerateArray())
@@ -87,11 +98,13 @@ internal sealed class ProduceRequest
     {
         try
         {
-            return await JsonDocument.ParseAsync(context.Request.Body, new JsonDocumentOptions { MaxDepth = MaxDepth }, context.RequestAborted);
+            return await JsonDocument.ParseAsync(
+                context.Request.Body, new JsonDocumentOptions { MaxDepth = MaxDepth }, context.RequestAborted);
         }
         catch (JsonException e)
         {
-            throw new RejectedException(StatusCodes.Status400BadRequest, $"The request's body cannot be read: {e.Message}", e);
+            throw new RejectedException(
+                StatusCodes.Status400BadRequest, $"The request's body cannot be read: {e.Message}", e);
         }
     }
 
@@ -124,9 +137,17 @@ internal sealed class ProduceRequest
         return fields;
     }
 
-    /// <returns>Null if the format needs a schema and the request has none. The records then must not have this part.</returns>
+    /// <returns>
+    /// Null if the format needs a schema and the request has none. The records then must not have this part.
+    /// </returns>
     private static async ValueTask<DataWriter?> FindWriterAsync(
-        RecordCodecs codecs, string topic, KeyOrValue part, EmbeddedFormat format, string? schema, int? id, CancellationToken cancellation)
+        RecordCodecs codecs,
+        string topic,
+        KeyOrValue part,
+        EmbeddedFormat format,
+        string? schema,
+        int? id,
+        CancellationToken cancellation)
     {
         if (schema is not null && id is not null)
         {
@@ -147,7 +168,8 @@ internal sealed class ProduceRequest
     {
         if (record.ValueKind != JsonValueKind.Object)
         {
-            throw V2Errors.Malformed("A record must be a JSON object with the fields key, value and partition, each where it is wanted.");
+            throw V2Errors.Malformed(
+                "A record must be a JSON object with the fields key, value and partition, each where it is wanted.");
         }
 
         int? partition = null;
@@ -170,7 +192,9 @@ internal sealed class ProduceRequest
             }
         }
 
-        _records.Add((partition, AppendKeyOrValue(key, keyWriter, KeyOrValue.Key), AppendKeyOrValue(value, valueWriter, KeyOrValue.Value)));
+        _records.Add(
+            (partition, AppendKeyOrValue(key, keyWriter, KeyOrValue.Key),
+                AppendKeyOrValue(value, valueWriter, KeyOrValue.Value)));
     }
 
     private Range? AppendKeyOrValue(JsonElement json, DataWriter? writer, KeyOrValue part)
@@ -191,7 +215,8 @@ internal sealed class ProduceRequest
     }
 
     // Without the cast, null would convert to empty memory, which is an empty key or value and not a missing one.
-    private ReadOnlyMemory<byte>? SliceBuffer(Range? range) => range is { } slice ? _bytes.WrittenMemory[slice] : (ReadOnlyMemory<byte>?)null;
+    private ReadOnlyMemory<byte>? SliceBuffer(Range? range) =>
+        range is { } slice ? _bytes.WrittenMemory[slice] : (ReadOnlyMemory<byte>?)null;
 
     private static string? ReadOptionalString(JsonProperty field) => field.Value.ValueKind switch
     {
@@ -207,5 +232,6 @@ internal sealed class ProduceRequest
         _ => throw V2Errors.Malformed($"{field.Name} must be a whole number from 0 on."),
     };
 
-    private readonly record struct Fields(JsonElement Records, string? KeySchema, int? KeySchemaId, string? ValueSchema, int? ValueSchemaId);
+    private readonly record struct Fields(
+        JsonElement Records, string? KeySchema, int? KeySchemaId, string? ValueSchema, int? ValueSchemaId);
 }

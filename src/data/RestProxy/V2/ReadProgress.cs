@@ -2,10 +2,12 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>Tracks which records an instance has buffered, which its client has received, and which may be committed. No I/O.</summary>
+/// <summary>
+/// Tracks which records an instance has buffered, which its client has received, and which may be committed. No I/O.
+/// </summary>
 /// <remarks>
-/// Records count as processed only when the client returns for more, so the group reads them again if the client fails before that. Thread-safe,
-/// because a rebalance may revoke partitions during a read.
+/// Records count as processed only when the client returns for more, so the group reads them again if the client fails
+/// before that. Thread-safe, because a rebalance may revoke partitions during a read.
 /// </remarks>
 internal sealed class ReadProgress
 {
@@ -60,7 +62,8 @@ internal sealed class ReadProgress
         {
             foreach (var record in records)
             {
-                _deliveredOffsets[record.TopicPartition] = new CommittedOffset(record.Offset + 1, LeaderEpoch: record.LeaderEpoch);
+                _deliveredOffsets[record.TopicPartition] = new CommittedOffset(
+                    record.Offset + 1, LeaderEpoch: record.LeaderEpoch);
             }
         }
     }
@@ -74,7 +77,8 @@ internal sealed class ReadProgress
             {
                 if (_resumeOffsets.TryGetValue(record.TopicPartition, out var resumeOffset))
                 {
-                    // The partition was revoked in the meantime. If it is assigned again, reading continues at this record.
+                    // The partition was revoked in the meantime. If it is assigned again, reading continues at this
+                    // record.
                     _resumeOffsets[record.TopicPartition] = Math.Min(resumeOffset, record.Offset);
                 }
                 else
@@ -101,9 +105,11 @@ internal sealed class ReadProgress
 
     /// <summary>The offsets that are processed but not yet committed.</summary>
     /// <param name="assignment">
-    /// The partitions that the instance has now. Others are left out, because one of them would make the group refuse the whole commit.
+    /// The partitions that the instance has now. Others are left out, because one of them would make the group refuse
+    /// the whole commit.
     /// </param>
-    public IReadOnlyDictionary<TopicPartition, CommittedOffset> GetOffsetsToCommit(IReadOnlyCollection<TopicPartition> assignment)
+    public IReadOnlyDictionary<TopicPartition, CommittedOffset> GetOffsetsToCommit(
+        IReadOnlyCollection<TopicPartition> assignment)
     {
         lock (_lock)
         {
@@ -120,7 +126,8 @@ internal sealed class ReadProgress
             {
                 foreach (var uncommittedOffsets in new[] { _deliveredOffsets, _processedOffsets })
                 {
-                    if (uncommittedOffsets.TryGetValue(partition, out var uncommitted) && uncommitted.Offset <= offset.Offset)
+                    if (uncommittedOffsets.TryGetValue(partition, out var uncommitted)
+                        && uncommitted.Offset <= offset.Offset)
                     {
                         uncommittedOffsets.Remove(partition);
                     }
@@ -132,7 +139,8 @@ internal sealed class ReadProgress
     /// <summary>Notes that partitions are revoked, possibly only until the rebalance ends.</summary>
     /// <param name="positions">The next fetch offset of each partition; null if unknown.</param>
     /// <returns>The offsets to commit before other members continue.</returns>
-    public IReadOnlyDictionary<TopicPartition, CommittedOffset> RevokePartitions(IReadOnlyDictionary<TopicPartition, long?> positions)
+    public IReadOnlyDictionary<TopicPartition, CommittedOffset> RevokePartitions(
+        IReadOnlyDictionary<TopicPartition, long?> positions)
     {
         lock (_lock)
         {

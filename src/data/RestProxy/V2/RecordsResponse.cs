@@ -6,30 +6,39 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>The response to a request for records. It is sent in pieces as it grows, so its size costs no memory.</summary>
-/// <param name="maxBytes">The limit for keys and values. The first record is always taken, or a large one would block all later records.</param>
+/// <summary>
+/// The response to a request for records. It is sent in pieces as it grows, so its size costs no memory.
+/// </summary>
+/// <param name="maxBytes">
+/// The limit for keys and values. The first record is always taken, or a large one would block all later records.
+/// </param>
 internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, EmbeddedFormat format, long maxBytes)
 {
-    /// <summary>The usual size of its buffers. Reserving them turns readers away while the budget is exhausted.</summary>
+    /// <summary>
+    /// The usual size of its buffers. Reserving them turns readers away while the budget is exhausted.
+    /// </summary>
     public const int BufferBytes = 4 * ChunkBytes;
 
     private const int ChunkBytes = 64 << 10;
 
     /// <summary>
-    /// How long a non-empty response waits for more records if the client set no minimum size. The other brokers respond within this time.
+    /// How long a non-empty response waits for more records if the client set no minimum size. The other brokers
+    /// respond within this time.
     /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(100);
 
     private readonly ArrayBufferWriter<byte> _chunk = new();
     private readonly ArrayBufferWriter<byte> _record = new();
     private readonly Utf8JsonWriter _json = new(
-        Stream.Null, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
+        Stream.Null,
+        new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
     private Stream? _body;
     private long _bytes;
 
     public int Count { get; private set; }
 
-    public bool HasCapacityFor(ConsumedRecord<byte[], byte[]> record) => Count == 0 || _bytes + GetPayloadSize(record) <= maxBytes;
+    public bool HasCapacityFor(ConsumedRecord<byte[], byte[]> record) =>
+        Count == 0 || _bytes + GetPayloadSize(record) <= maxBytes;
 
     /// <summary>How long to wait for more records.</summary>
     public TimeSpan GetFetchWait(TimeSpan remaining, int? minBytes)
@@ -49,7 +58,9 @@ internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, 
         return remaining < Linger ? remaining : Linger;
     }
 
-    /// <exception cref="RejectedException">The record cannot be shown in this format. The response stays as it was.</exception>
+    /// <exception cref="RejectedException">
+    /// The record cannot be shown in this format. The response stays as it was.
+    /// </exception>
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
     {
         ReadAccess.Check(context, record.Topic);
@@ -90,5 +101,6 @@ internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, 
         return _body.WriteAsync(_chunk.WrittenMemory, cancellation).AsTask();
     }
 
-    private static long GetPayloadSize(ConsumedRecord<byte[], byte[]> record) => (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
+    private static long GetPayloadSize(ConsumedRecord<byte[], byte[]> record) =>
+        (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
 }

@@ -71,11 +71,13 @@ internal sealed class TopicEndpoints(Upstream upstream)
     private static PartitionResponse ToPartitionResponse(PartitionDescription partition)
     {
         var replicas = partition.Replicas.Select(
-            broker => new ReplicaResponse(broker, broker == partition.Leader, partition.InSyncReplicas.Contains(broker)));
+            broker =>
+                new ReplicaResponse(broker, broker == partition.Leader, partition.InSyncReplicas.Contains(broker)));
         return new PartitionResponse(partition.Partition, partition.Leader ?? -1, [.. replicas]);
     }
 
-    private async ValueTask<AdminClient> GetAdminAsync(HttpContext context) => (await upstream.GetClientAsync(context)).Admin;
+    private async ValueTask<AdminClient> GetAdminAsync(HttpContext context) =>
+        (await upstream.GetClientAsync(context)).Admin;
 
     private async Task<TopicDescription> DescribeTopicAsync(string topic, HttpContext context)
     {
@@ -91,10 +93,12 @@ internal sealed class TopicEndpoints(Upstream upstream)
     }
 
     private async Task<PartitionDescription> DescribePartitionAsync(string topic, int partition, HttpContext context) =>
-        (await DescribeTopicAsync(topic, context)).Partitions.FirstOrDefault(description => description.Partition == partition)
+        (await DescribeTopicAsync(topic, context)).Partitions.FirstOrDefault(
+            description => description.Partition == partition)
             ?? throw V2Errors.PartitionNotFound(context);
 
-    private static async Task<long> ListOffsetAsync(AdminClient admin, TopicPartition partition, OffsetSpec spec, CancellationToken cancellation)
+    private static async Task<long> ListOffsetAsync(
+        AdminClient admin, TopicPartition partition, OffsetSpec spec, CancellationToken cancellation)
     {
         var request = new Dictionary<TopicPartition, OffsetSpec> { [partition] = spec };
         var offsets = await admin.ListOffsetsAsync(request, cancellation: cancellation);

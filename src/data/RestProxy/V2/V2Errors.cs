@@ -36,12 +36,14 @@ internal static class V2Errors
 
     public static RejectedException IllegalState(string reason, Exception? cause = null) => new(40903, reason, cause);
 
-    public static RejectedException Malformed(string reason, Exception? cause = null) => new(StatusCodes.Status422UnprocessableEntity, reason, cause);
+    public static RejectedException Malformed(string reason, Exception? cause = null) =>
+        new(StatusCodes.Status422UnprocessableEntity, reason, cause);
 
     public static RejectedException UnknownField(string name) =>
         Malformed($"This request takes no field '{name}'. Remove it, or check its spelling.");
 
-    public static RejectedException InvalidConsumer(string reason) => new(42204, $"The instance is not created: {reason}");
+    public static RejectedException InvalidConsumer(string reason) =>
+        new(42204, $"The instance is not created: {reason}");
 
     public static RejectedException Stopping() => new(StatusCodes.Status503ServiceUnavailable, "The node is stopping.");
 
@@ -61,11 +63,14 @@ internal static class V2Errors
         return new RejectedException(GetErrorCode(cause), message, cause);
     }
 
-    /// <summary>The API's code for an error. Also used for a single failed record in an otherwise successful request.</summary>
+    /// <summary>
+    /// The API's code for an error. Also used for a single failed record in an otherwise successful request.
+    /// </summary>
     public static int GetErrorCode(ClientException error) => error.Code switch
     {
         ErrorCode.SaslAuthenticationFailed => 40101,
-        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed => 40301,
+        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed
+            or ErrorCode.ClusterAuthorizationFailed => 40301,
         ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException => PartitionNotFoundCode,
         _ => error.IsRetriable ? Retriable : 50002,
     };

@@ -4,7 +4,8 @@ using System.Text.Json.Serialization;
 
 namespace Milena.RestProxy.V2;
 
-internal sealed record TopicResponse(string Name, IReadOnlyDictionary<string, string?> Configs, IReadOnlyList<PartitionResponse> Partitions);
+internal sealed record TopicResponse(
+    string Name, IReadOnlyDictionary<string, string?> Configs, IReadOnlyList<PartitionResponse> Partitions);
 
 internal sealed record PartitionResponse(int Partition, int Leader, IReadOnlyList<ReplicaResponse> Replicas);
 
@@ -41,13 +42,17 @@ internal sealed record OffsetBody(string Topic, int Partition, long Offset, stri
 
 internal sealed record OffsetsBody(IReadOnlyList<OffsetBody> Offsets) : V2Body;
 
-internal sealed record TimeBody(string Topic, int Partition, DateTimeOffset Timestamp, string? Metadata = null) : V2Body;
+internal sealed record TimeBody(string Topic, int Partition, DateTimeOffset Timestamp, string? Metadata = null)
+    : V2Body;
 
-internal sealed record PositionsBody(IReadOnlyList<OffsetBody>? Offsets = null, IReadOnlyList<TimeBody>? Timestamps = null) : V2Body;
+internal sealed record PositionsBody(
+    IReadOnlyList<OffsetBody>? Offsets = null, IReadOnlyList<TimeBody>? Timestamps = null) : V2Body;
 
 internal sealed record SubscriptionBody(IReadOnlyList<string>? Topics = null, string? TopicPattern = null) : V2Body;
 
-/// <summary>A part of a request. Unknown fields are refused: they are typing errors, or ask for something that would not happen.</summary>
+/// <summary>
+/// A part of a request. Unknown fields are refused: they are typing errors, or ask for something that would not happen.
+/// </summary>
 internal abstract record V2Body : IJsonOnDeserialized
 {
     [JsonExtensionData]

@@ -27,7 +27,8 @@ internal static class V2MediaTypes
     public static ServedTypes All { get; } = new([GenericV2, .. MediaTypeByFormat.Values, Json]);
 
     /// <summary>The media types that a response with records may have.</summary>
-    public static IReadOnlyList<string> ForRecords(EmbeddedFormat format) => [MediaTypeByFormat[format], GenericV2, Json];
+    public static IReadOnlyList<string> ForRecords(EmbeddedFormat format) =>
+        [MediaTypeByFormat[format], GenericV2, Json];
 
     /// <summary>The format of the records, from the request's content type. Without a type, they are binary.</summary>
     /// <exception cref="RejectedException">The type does not name a format.</exception>

@@ -7,17 +7,21 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>Adds paths with the media types of version 2, and turns failures of the cluster into errors of the API.</summary>
+/// <summary>
+/// Adds paths with the media types of version 2, and turns failures of the cluster into errors of the API.
+/// </summary>
 internal sealed class V2Routes(IEndpointRouteBuilder routes)
 {
     public void Get(string path, RequestDelegate handler) => MapRoute(HttpMethods.Get, path, handler);
 
-    public IEndpointConventionBuilder Post(string path, RequestDelegate handler) => MapRoute(HttpMethods.Post, path, handler);
+    public IEndpointConventionBuilder Post(string path, RequestDelegate handler) =>
+        MapRoute(HttpMethods.Post, path, handler);
 
     public void Delete(string path, RequestDelegate handler) => MapRoute(HttpMethods.Delete, path, handler);
 
     private IEndpointConventionBuilder MapRoute(string method, string path, RequestDelegate handler) =>
-        routes.MapMethods(path, [method], context => InvokeHandlerAsync(context, handler)).WithMetadata(V2MediaTypes.All);
+        routes.MapMethods(path, [method], context => InvokeHandlerAsync(context, handler))
+            .WithMetadata(V2MediaTypes.All);
 
     private static async Task InvokeHandlerAsync(HttpContext context, RequestDelegate handler)
     {
@@ -39,7 +43,8 @@ internal static class V2Requests
     /// <exception cref="RejectedException">The partition in the path is not a number, so it cannot exist.</exception>
     public static int GetPartition(this HttpContext context)
     {
-        if (!int.TryParse(context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
+        if (!int.TryParse(
+            context.PathValue("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
         {
             throw V2Errors.PartitionNotFound(context);
         }
@@ -86,7 +91,8 @@ internal static class V2Requests
     {
         try
         {
-            return json.Deserialize(type) ?? throw V2Errors.Malformed("The request's body is null. It must be a JSON object.");
+            return json.Deserialize(type)
+                ?? throw V2Errors.Malformed("The request's body is null. It must be a JSON object.");
         }
         catch (JsonException e)
         {

@@ -36,7 +36,8 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
     }
 
     /// <summary>A parameter of the query; null where it is left out.</summary>
-    public string? GetQueryValue(string name) => Http.Request.Query.TryGetValue(name, out var values) ? values[^1] : null;
+    public string? GetQueryValue(string name) =>
+        Http.Request.Query.TryGetValue(name, out var values) ? values[^1] : null;
 
     /// <exception cref="RejectedException">It is neither true nor false.</exception>
     public bool GetQueryFlag(string name)
@@ -68,7 +69,8 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
         return Http.ReadJsonAsync(type);
     }
 
-    public Task RespondAsync<T>(T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) => Http.WriteJsonAsync(value, type, status);
+    public Task RespondAsync<T>(T value, JsonTypeInfo<T> type, int status = StatusCodes.Status200OK) =>
+        Http.WriteJsonAsync(value, type, status);
 
     public Task RespondNoContentAsync()
     {

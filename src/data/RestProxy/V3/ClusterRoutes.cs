@@ -6,7 +6,8 @@ using Milena.RestProxy.V3.Documentation;
 namespace Milena.RestProxy.V3;
 
 /// <summary>
-/// Adds routes below <c>/v3/clusters</c>, refuses requests about other clusters, and turns failures of the cluster into errors of the API.
+/// Adds routes below <c>/v3/clusters</c>, refuses requests about other clusters, and turns failures of the cluster into
+/// errors of the API.
 /// </summary>
 internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstream)
 {
@@ -16,24 +17,33 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
     /// <summary>Cached, because it never changes.</summary>
     private string? _clusterId;
 
-    public void Get(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Get, path, handler, doc);
+    public void Get(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        Map(HttpMethods.Get, path, handler, doc);
 
     public IEndpointConventionBuilder Post(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
         Map(HttpMethods.Post, path, handler, doc);
 
-    public void Put(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Put, path, handler, doc);
+    public void Put(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        Map(HttpMethods.Put, path, handler, doc);
 
-    public void Patch(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Patch, path, handler, doc);
+    public void Patch(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        Map(HttpMethods.Patch, path, handler, doc);
 
-    public void Delete(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) => Map(HttpMethods.Delete, path, handler, doc);
+    public void Delete(string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        Map(HttpMethods.Delete, path, handler, doc);
 
     /// <summary>Maps the route that lists all clusters. A proxy has exactly one.</summary>
     public void GetClusters(Func<ClusterRequest, Task> handler, RouteDoc doc) =>
-        routes.MapMethods(Clusters, [HttpMethods.Get], context => InvokeHandlerAsync(context, handler)).WithMetadata(doc);
+        routes.MapMethods(Clusters, [HttpMethods.Get], context => InvokeHandlerAsync(context, handler))
+            .WithMetadata(doc);
 
     /// <param name="path">Below the cluster; empty for the cluster itself.</param>
-    public IEndpointConventionBuilder Map(string method, string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
-        routes.MapMethods($"{Clusters}/{{{ClusterId}}}{path}", [method], context => InvokeHandlerAsync(context, handler)).WithMetadata(doc);
+    public IEndpointConventionBuilder Map(
+        string method, string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
+        routes.MapMethods(
+            $"{Clusters}/{{{ClusterId}}}{path}",
+            [method],
+            context => InvokeHandlerAsync(context, handler)).WithMetadata(doc);
 
     private async Task InvokeHandlerAsync(HttpContext context, Func<ClusterRequest, Task> handler)
     {

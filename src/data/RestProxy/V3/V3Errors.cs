@@ -12,7 +12,8 @@ internal static class V3Errors
 
     public static RejectedException NotFound(string message) => new(404, message);
 
-    public static RejectedException TopicNotFound(string topic) => new(40401, $"There is no topic '{topic}'. Create it, or check the name.");
+    public static RejectedException TopicNotFound(string topic) =>
+        new(40401, $"There is no topic '{topic}'. Create it, or check the name.");
 
     public static RejectedException PartitionNotFound(int? partition) =>
         new(40402, $"The topic has no partition {partition}. Partitions count from 0, and the topic's /partitions lists them.");

@@ -7,7 +7,9 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>A schema to be registered, looked up or compared.</summary>
 /// <param name="SchemaType">Null for Avro.</param>
 /// <param name="Id">For imports; null or negative lets the registry choose.</param>
-/// <param name="Version">The number that the new version must get; null, 0 or negative lets the registry choose.</param>
+/// <param name="Version">
+/// The number that the new version must get; null, 0 or negative lets the registry choose.
+/// </param>
 /// <param name="PropagateSchemaTags">Not supported.</param>
 internal sealed record SchemaRequest(
     string? Schema,
@@ -21,11 +23,14 @@ internal sealed record SchemaRequest(
     IReadOnlyList<EntityTags>? SchemaTagsToRemove = null,
     bool? PropagateSchemaTags = null)
 {
-    public static SchemaRequest Of(SchemaDefinition schema) => new(schema.Text, SchemaTypes.GetStoredName(schema.Format), schema.References);
+    public static SchemaRequest Of(SchemaDefinition schema) =>
+        new(schema.Text, SchemaTypes.GetStoredName(schema.Format), schema.References);
 }
 
 /// <summary>A new version with other tags, metadata or rules.</summary>
-/// <param name="RulesToMerge">Changes the rules of the version before; not together with <paramref name="RuleSet"/>.</param>
+/// <param name="RulesToMerge">
+/// Changes the rules of the version before; not together with <paramref name="RuleSet"/>.
+/// </param>
 internal sealed record TagRequest(
     int? NewVersion,
     IReadOnlyList<EntityTags>? TagsToAdd,
@@ -109,7 +114,8 @@ internal sealed record SchemaResponse
 }
 
 /// <param name="Messages">Null unless the client asks for them.</param>
-internal sealed record CompatibilityResponse([property: JsonPropertyName("is_compatible")] bool IsCompatible, IReadOnlyList<string>? Messages);
+internal sealed record CompatibilityResponse(
+    [property: JsonPropertyName("is_compatible")] bool IsCompatible, IReadOnlyList<string>? Messages);
 
 internal sealed record ModeBody([property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Mode);
 

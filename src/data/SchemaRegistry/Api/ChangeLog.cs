@@ -6,7 +6,9 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>Log lines for changes that may break producers and consumers later.</summary>
 internal static partial class ChangeLog
 {
-    [LoggerMessage(Level = LogLevel.Information, Message = "Deleted from subject {Subject}: versions {Versions}, for good: {Permanent}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "Deleted from subject {Subject}: versions {Versions}, for good: {Permanent}")]
     public static partial void Deleted(ILogger log, string subject, string versions, bool permanent);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "Changed the settings of {Level}: {Settings}")]
@@ -18,6 +20,7 @@ internal static partial class ChangeLog
     [LoggerMessage(Level = LogLevel.Information, Message = "Changed the key {Kek}: {Action}")]
     public static partial void KekChanged(ILogger log, string kek, KeyAction action);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "Changed data keys of {Subject} under the key {Kek}: {Action}")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "Changed data keys of {Subject} under the key {Kek}: {Action}")]
     public static partial void DekChanged(ILogger log, string subject, string kek, KeyAction action);
 }

@@ -29,7 +29,8 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
             context, (state, subject) => [VersionNumber.Find(state, subject, version, withDeleted: false)]);
     }
 
-    private async Task CheckCompatibilityAsync(HttpContext context, Func<RegistryState, string, IEnumerable<SchemaVersion>> selectVersions)
+    private async Task CheckCompatibilityAsync(
+        HttpContext context, Func<RegistryState, string, IEnumerable<SchemaVersion>> selectVersions)
     {
         var request = context.AuthorizeReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
         var state = await log.ReadAsync(context.RequestAborted);
@@ -39,7 +40,8 @@ internal sealed class CompatibilityEndpoints(RegistryLog log, Compatibility comp
         IReadOnlyList<string> problems;
         try
         {
-            var schema = SchemaReader.Parse(state, subject, request.SchemaType, request.Schema ?? "", request.References);
+            var schema = SchemaReader.Parse(
+                state, subject, request.SchemaType, request.Schema ?? "", request.References);
             problems = compatibility.FindProblems(state, subject, schema, request.Metadata, previous);
         }
         catch (RejectedException e) when (isVerbose && e.ErrorCode == RegistryErrors.InvalidSchemaCode)

@@ -20,9 +20,14 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     public void Map(RegistryRoutes routes)
     {
         routes.Get(KeksRoute, ListKeksAsync);
-        routes.Post(KeksRoute, context => WriteKekAsync(context, (state, request) => KeyChanges.CreateKek(state, request, NowMs)));
+        routes.Post(
+            KeksRoute,
+            context => WriteKekAsync(context, (state, request) => KeyChanges.CreateKek(state, request, NowMs)));
         routes.Get(KekRoute, GetKekAsync);
-        routes.Put(KekRoute, context => WriteKekAsync(context, (state, request) => KeyChanges.UpdateKek(state, GetKekName(context), request)));
+        routes.Put(
+            KekRoute,
+            context =>
+                WriteKekAsync(context, (state, request) => KeyChanges.UpdateKek(state, GetKekName(context), request)));
         routes.Delete(KekRoute, context => ChangeKekAsync(context, GetDeleteAction(context)));
         routes.Post(KekRoute + "/undelete", context => ChangeKekAsync(context, KeyAction.Undelete));
         routes.Get(KekRoute + "/deks", ListSubjectsAsync);
@@ -39,7 +44,8 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 
     private static string GetKekName(HttpContext context) => context.PathValue("name")!;
 
-    private static KeyAction GetDeleteAction(HttpContext context) => context.GetQueryFlag("permanent") ? KeyAction.DeleteForGood : KeyAction.Delete;
+    private static KeyAction GetDeleteAction(HttpContext context) =>
+        context.GetQueryFlag("permanent") ? KeyAction.DeleteForGood : KeyAction.Delete;
 
     /// <summary>The subject whose ACLs apply. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
     private static string GetAclSubject(string subject) => SubjectName.WithoutContext(subject).Split('@', 2)[0];
@@ -95,7 +101,10 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     }
 
     private static IEnumerable<string> GetVisibleSubjects(HttpContext context, KeyState state, string kek) =>
-        state.GetDeks(kek).Where(dek => context.GetQueryFlag("deleted") || dek.Deleted != true).Select(dek => dek.Subject!).Distinct()
+        state.GetDeks(kek)
+            .Where(dek => context.GetQueryFlag("deleted") || dek.Deleted != true)
+            .Select(dek => dek.Subject!)
+            .Distinct()
             .Where(subject => context.MaySee(GetAclSubject(subject)));
 
     private async Task ListSubjectsAsync(HttpContext context)
@@ -104,7 +113,8 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
         // This rejects an unknown KEK.
         KeyChanges.FindKek(state, GetKekName(context), context.GetQueryFlag("deleted"));
         await context.WriteJsonAsync(
-            context.SelectPage(GetVisibleSubjects(context, state, GetKekName(context)).Order(StringComparer.Ordinal)), RegistryJson.Relaxed.IReadOnlyListString);
+            context.SelectPage(GetVisibleSubjects(context, state, GetKekName(context)).Order(StringComparer.Ordinal)),
+            RegistryJson.Relaxed.IReadOnlyListString);
     }
 
     private async Task CreateDekAsync(HttpContext context)
@@ -143,8 +153,10 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private async Task ListVersionsAsync(HttpContext context)
     {
         var path = AuthorizeDekPath(context, Operation.Describe);
-        var deks = KeyChanges.FindDeks(await log.ReadAsync(context.RequestAborted), path, context.GetQueryFlag("deleted"));
-        await context.WriteJsonAsync(context.SelectPage(deks.Select(dek => dek.Version!.Value)), RegistryJson.Relaxed.IReadOnlyListInt32);
+        var deks = KeyChanges.FindDeks(
+            await log.ReadAsync(context.RequestAborted), path, context.GetQueryFlag("deleted"));
+        await context.WriteJsonAsync(
+            context.SelectPage(deks.Select(dek => dek.Version!.Value)), RegistryJson.Relaxed.IReadOnlyListInt32);
     }
 
     private async Task GetDekAsync(HttpContext context)
@@ -152,7 +164,8 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
         // Without a version the path means the first, because data that names no version was encrypted with it.
         var path = AuthorizeDekPath(context, Operation.Describe);
         var state = await log.ReadAsync(context.RequestAborted);
-        var deks = KeyChanges.FindDeks(state, path with { Version = path.Version ?? 1 }, context.GetQueryFlag("deleted"));
+        var deks = KeyChanges.FindDeks(
+            state, path with { Version = path.Version ?? 1 }, context.GetQueryFlag("deleted"));
         if (deks is not [var dek])
         {
             throw KeyChanges.NotFound(path.Subject);

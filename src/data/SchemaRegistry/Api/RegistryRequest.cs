@@ -12,7 +12,9 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>Reads what the paths and queries of the API have in common.</summary>
 internal static class RegistryRequest
 {
-    /// <summary>The subject in the path, qualified with the context from the path or from its name. Aliases are resolved.</summary>
+    /// <summary>
+    /// The subject in the path, qualified with the context from the path or from its name. Aliases are resolved.
+    /// </summary>
     /// <param name="operation">What the client wants to do with it.</param>
     /// <exception cref="RejectedException">The client may not do that.</exception>
     public static string GetAuthorizedSubject(this HttpContext context, RegistryState state, Operation operation)
@@ -26,8 +28,13 @@ internal static class RegistryRequest
     public static string GetPathSubject(this HttpContext context, RegistryState state) =>
         state.ResolveAlias(SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject")!));
 
-    /// <summary>Finds a version under the subject in the path, or, if the options say so, under its name in another context.</summary>
-    /// <remarks>Milena's serializers disable the search with a header, because an id from another context means another schema to their readers.</remarks>
+    /// <summary>
+    /// Finds a version under the subject in the path, or, if the options say so, under its name in another context.
+    /// </summary>
+    /// <remarks>
+    /// Milena's serializers disable the search with a header, because an id from another context means another schema
+    /// to their readers.
+    /// </remarks>
     public static SchemaVersion FindInContexts(
         this HttpContext context, RegistryState state, RegistryOptions options, Func<string, SchemaVersion> find)
     {
@@ -40,9 +47,12 @@ internal static class RegistryRequest
         return find(subject);
     }
 
-    public static bool WantsOwnContext(this HttpContext context) => context.Request.Headers.ContainsKey("Milena-Own-Context");
+    public static bool WantsOwnContext(this HttpContext context) =>
+        context.Request.Headers.ContainsKey("Milena-Own-Context");
 
-    /// <summary>Reads the request's body. UTF-16 is accepted too, because the body may be a file that an editor saved.</summary>
+    /// <summary>
+    /// Reads the request's body. UTF-16 is accepted too, because the body may be a file that an editor saved.
+    /// </summary>
     /// <exception cref="RejectedException">The body is missing, no JSON, or of another shape.</exception>
     public static async ValueTask<T> ReadRequestAsync<T>(this HttpContext context, JsonTypeInfo<T> type)
     {
@@ -68,7 +78,9 @@ internal static class RegistryRequest
         return await context.ReadJsonAsync(type);
     }
 
-    /// <summary>The level of settings that the path names: a subject, a context, or null for the whole registry.</summary>
+    /// <summary>
+    /// The level of settings that the path names: a subject, a context, or null for the whole registry.
+    /// </summary>
     /// <inheritdoc cref="GetAuthorizedSubject" path="/*[self::param or self::exception]"/>
     public static string? GetAuthorizedLevel(this HttpContext context, Operation operation)
     {
@@ -78,8 +90,12 @@ internal static class RegistryRequest
         return level;
     }
 
-    /// <summary>The context in which to look up the path's schema id: that of the path, or of the query's subject.</summary>
-    /// <remarks>If contexts are searched, it may be another one, in which a subject of the same name has the id.</remarks>
+    /// <summary>
+    /// The context in which to look up the path's schema id: that of the path, or of the query's subject.
+    /// </summary>
+    /// <remarks>
+    /// If contexts are searched, it may be another one, in which a subject of the same name has the id.
+    /// </remarks>
     public static string ResolveIdContext(this HttpContext context, RegistryState state, RegistryOptions options)
     {
         if (context.PathValue("context") is null && context.GetQueryValue("subject") is null)
@@ -113,7 +129,8 @@ internal static class RegistryRequest
     {
         if (!int.TryParse(context.PathValue("id"), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
         {
-            throw new RejectedException(StatusCodes.Status404NotFound, $"'{context.PathValue("id")}' is no schema id. Give a whole number.");
+            throw new RejectedException(
+                StatusCodes.Status404NotFound, $"'{context.PathValue("id")}' is no schema id. Give a whole number.");
         }
 
         return id;
@@ -121,7 +138,8 @@ internal static class RegistryRequest
 
     public static string? GetQueryValue(this HttpContext context, string name)
     {
-        // Check for a query first: most requests have none, and ASP.NET Core would allocate an empty collection for each.
+        // Check for a query first: most requests have none, and ASP.NET Core would allocate an empty collection for
+        // each.
         if (context.Request.QueryString.HasValue && context.Request.Query.TryGetValue(name, out var values))
         {
             return values;
@@ -131,15 +149,23 @@ internal static class RegistryRequest
     }
 
     /// <summary>All values of a parameter that may come several times.</summary>
-    public static IReadOnlyList<string> GetQueryValues(this HttpContext context, string name) => [.. context.Request.Query[name].OfType<string>()];
+    public static IReadOnlyList<string> GetQueryValues(this HttpContext context, string name) =>
+        [.. context.Request.Query[name].OfType<string>()];
 
     /// <summary>Whether the response has all members that Confluent Platform 8 sends, such as <c>guid</c>.</summary>
-    /// <remarks>Confluent's old Java clients fail on unknown members. They send the JDK's user agent, and lack the header of the new ones.</remarks>
+    /// <remarks>
+    /// Confluent's old Java clients fail on unknown members. They send the JDK's user agent, and lack the header of the
+    /// new ones.
+    /// </remarks>
     public static bool TakesFullResponses(this HttpContext context) =>
-        "true".Equals(context.Request.Headers["Confluent-Accept-Unknown-Properties"], StringComparison.OrdinalIgnoreCase)
+        "true".Equals(
+            context.Request.Headers["Confluent-Accept-Unknown-Properties"], StringComparison.OrdinalIgnoreCase)
         || !context.Request.Headers.UserAgent.ToString().StartsWith("Java/", StringComparison.Ordinal);
 
-    /// <summary>The records and fields of a schema that have the tags that <c>findTags</c> asks for; null where it asks for none.</summary>
+    /// <summary>
+    /// The records and fields of a schema that have the tags that <c>findTags</c> asks for; null where it asks for
+    /// none.
+    /// </summary>
     public static IReadOnlyList<EntityTags>? FindTags(this HttpContext context, SchemaVersion version)
     {
         var tags = context.GetQueryValues("findTags");
@@ -151,9 +177,12 @@ internal static class RegistryRequest
         return InlineTags.Find(SchemaTypes.Find(version.SchemaType)!.Value, version.Schema, tags);
     }
 
-    public static bool GetQueryFlag(this HttpContext context, string name) => "true".Equals(context.GetQueryValue(name), StringComparison.OrdinalIgnoreCase);
+    public static bool GetQueryFlag(this HttpContext context, string name) =>
+        "true".Equals(context.GetQueryValue(name), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The part of a list that <c>offset</c> and <c>limit</c> select. A limit below 1 means no limit.</summary>
+    /// <summary>
+    /// The part of a list that <c>offset</c> and <c>limit</c> select. A limit below 1 means no limit.
+    /// </summary>
     public static IReadOnlyList<T> SelectPage<T>(this HttpContext context, IEnumerable<T> all)
     {
         var page = all.Skip(context.GetQueryNumber("offset") ?? 0);

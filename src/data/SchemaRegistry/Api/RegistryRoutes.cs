@@ -5,12 +5,17 @@ using Milena.Http;
 
 namespace Milena.SchemaRegistry.Api;
 
-/// <summary>Adds each path twice, alone and below <c>/contexts/{context}</c>, and turns failures of the cluster into errors of the API.</summary>
+/// <summary>
+/// Adds each path twice, alone and below <c>/contexts/{context}</c>, and turns failures of the cluster into errors of
+/// the API.
+/// </summary>
 internal sealed class RegistryRoutes(IEndpointRouteBuilder routes)
 {
-    public void Get(string path, RequestDelegate handler, params object[] metadata) => MapRoute(HttpMethods.Get, path, handler, metadata);
+    public void Get(string path, RequestDelegate handler, params object[] metadata) =>
+        MapRoute(HttpMethods.Get, path, handler, metadata);
 
-    public void Post(string path, RequestDelegate handler, params object[] metadata) => MapRoute(HttpMethods.Post, path, handler, metadata);
+    public void Post(string path, RequestDelegate handler, params object[] metadata) =>
+        MapRoute(HttpMethods.Post, path, handler, metadata);
 
     public void Put(string path, RequestDelegate handler) => MapRoute(HttpMethods.Put, path, handler);
 
@@ -20,7 +25,8 @@ internal sealed class RegistryRoutes(IEndpointRouteBuilder routes)
     {
         foreach (var prefix in new[] { "", "/contexts/{context}" })
         {
-            routes.MapMethods(prefix + path, [method], context => InvokeHandlerAsync(context, handler)).WithMetadata(metadata);
+            routes.MapMethods(prefix + path, [method], context => InvokeHandlerAsync(context, handler))
+                .WithMetadata(metadata);
         }
     }
 

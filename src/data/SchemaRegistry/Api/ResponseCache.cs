@@ -9,14 +9,19 @@ namespace Milena.SchemaRegistry.Api;
 /// <summary>What must hold for a response to be sent again.</summary>
 /// <param name="Subject">The subject that the client must be allowed to use.</param>
 /// <param name="Operation">
-/// The audited permission that a request about a subject needs. Null for the schema of an id, which never changes: the client only has to see the
-/// subject, and the registry does not catch up with its topic.
+/// The audited permission that a request about a subject needs. Null for the schema of an id, which never changes: the
+/// client only has to see the subject, and the registry does not catch up with its topic.
 /// </param>
 /// <param name="Request">The client must see the subjects that it references.</param>
 internal sealed record CacheCondition(string Subject, Operation? Operation, SchemaRequest? Request = null);
 
-/// <summary>Caches the responses to requests that change nothing, so that a repeated request is not parsed again. Thread-safe.</summary>
-/// <remarks>Responses belong to one state, so any new record in the topic invalidates them all. Permissions are checked for each request.</remarks>
+/// <summary>
+/// Caches the responses to requests that change nothing, so that a repeated request is not parsed again. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Responses belong to one state, so any new record in the topic invalidates them all. Permissions are checked for each
+/// request.
+/// </remarks>
 internal sealed class ResponseCache(RegistryLog log)
 {
     private const int MaxBytes = 8 << 20;
@@ -46,7 +51,10 @@ internal sealed class ResponseCache(RegistryLog log)
     private async ValueTask<bool> TryRespondFromCacheAsync(HttpContext context, byte[] body)
     {
         var request = context.Request;
-        var key = new Key((request.Path.Value!, request.QueryString.Value ?? "", context.TakesFullResponses(), context.WantsOwnContext()), body);
+        var key = new Key(
+            (request.Path.Value!, request.QueryString.Value ?? "", context.TakesFullResponses(),
+                context.WantsOwnContext()),
+            body);
         var state = log.State;
         if (_byState.TryGetValue(state, out var entries) && entries.TryGet(key, out var entry))
         {
@@ -90,7 +98,8 @@ internal sealed class ResponseCache(RegistryLog log)
         /// <summary>An estimate of its memory, including the UTF-16 copies that the entry's condition holds.</summary>
         public int Bytes => 4 * (Head.Path.Length + Head.Query.Length + Body.Length);
 
-        public bool Equals(Key? other) => other is not null && Head == other.Head && Body.AsSpan().SequenceEqual(other.Body);
+        public bool Equals(Key? other) =>
+            other is not null && Head == other.Head && Body.AsSpan().SequenceEqual(other.Body);
 
         public override int GetHashCode()
         {

@@ -13,7 +13,9 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     public void Map(RegistryRoutes routes)
     {
         routes.Get("/schemas", ListSchemasAsync);
-        routes.Get("/schemas/types", context => context.WriteJsonAsync(SchemaTypes.All, RegistryJson.Relaxed.IReadOnlyListString));
+        routes.Get(
+            "/schemas/types",
+            context => context.WriteJsonAsync(SchemaTypes.All, RegistryJson.Relaxed.IReadOnlyListString));
         routes.Get("/schemas/ids/{id}", GetByIdAsync, cache.Handler);
         routes.Get("/schemas/ids/{id}/schema", GetSchemaTextAsync);
         routes.Get("/schemas/ids/{id}/subjects", ListSubjectsAsync);
@@ -144,7 +146,8 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     {
         // Catch up with the topic: unlike the schema of an id, the subjects that use it can change.
         var state = await log.ReadAsync(context.RequestAborted);
-        var versions = state.ById.GetValueOrDefault(ResolveContextId(context, state)) ?? throw RegistryErrors.SchemaNotFound(context.GetSchemaId());
+        var versions = state.ById.GetValueOrDefault(ResolveContextId(context, state))
+            ?? throw RegistryErrors.SchemaNotFound(context.GetSchemaId());
         versions = context.FilterVisibleVersions(versions);
         return versions.Where(version => !version.Deleted || context.GetQueryFlag("deleted"))
             .OrderBy(version => version.Subject, StringComparer.Ordinal)
@@ -152,8 +155,9 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     }
 
     /// <summary>
-    /// Serves known ids from memory, because the schema of an id never changes. For an unknown id it catches up with the topic: another registry may
-    /// have assigned it, and clients treat "not found" as final. It does the same if the id's context is not certain.
+    /// Serves known ids from memory, because the schema of an id never changes. For an unknown id it catches up with
+    /// the topic: another registry may have assigned it, and clients treat "not found" as final. It does the same if
+    /// the id's context is not certain.
     /// </summary>
     private async ValueTask<(RegistryState State, SchemaVersion Version)> ReadVersionByIdAsync(HttpContext context)
     {
@@ -171,7 +175,8 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     }
 
     /// <summary>The version under the subject in the query, or else the first.</summary>
-    private static SchemaVersion ChooseVersion(HttpContext context, RegistryState state, ContextId id, ImmutableList<SchemaVersion> versions)
+    private static SchemaVersion ChooseVersion(
+        HttpContext context, RegistryState state, ContextId id, ImmutableList<SchemaVersion> versions)
     {
         if (context.GetQueryValue("subject") is not { } name)
         {
@@ -184,7 +189,8 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
         return match ?? versions[0];
     }
 
-    private ContextId ResolveContextId(HttpContext context, RegistryState state) => new(context.ResolveIdContext(state, log.Options), context.GetSchemaId());
+    private ContextId ResolveContextId(HttpContext context, RegistryState state) =>
+        new(context.ResolveIdContext(state, log.Options), context.GetSchemaId());
 
     private static Guid ParseGuid(HttpContext context)
     {

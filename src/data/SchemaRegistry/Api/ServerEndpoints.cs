@@ -15,12 +15,15 @@ internal sealed class ServerEndpoints(RegistryLog log)
         routes.Post("/", context => context.WriteTextAsync("{}"));
         routes.Get("/contexts", ListContextsAsync);
         routes.Delete("/contexts/{name}", DeleteContextAsync);
-        // Associations of topics with subjects: always none. Serializers ask for them first, and then use the topic's name.
+        // Associations of topics with subjects: always none. Serializers ask for them first, and then use the topic's
+        // name.
         routes.Get("/associations/subjects/{subject}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{resource}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{namespace}/{resource}", WriteNoAssociationsAsync);
         routes.Get("/v1/metadata/id", GetClusterIdsAsync);
-        routes.Get("/v1/metadata/deployment", context => context.WriteJsonAsync(new DeploymentResponse([]), RegistryJson.Relaxed.DeploymentResponse));
+        routes.Get(
+            "/v1/metadata/deployment",
+            context => context.WriteJsonAsync(new DeploymentResponse([]), RegistryJson.Relaxed.DeploymentResponse));
         routes.Get("/v1/metadata/version", GetServerVersionAsync);
     }
 
@@ -44,7 +47,10 @@ internal sealed class ServerEndpoints(RegistryLog log)
         await context.WriteJsonAsync(context.SelectPage(contexts), RegistryJson.Relaxed.IReadOnlyListString);
     }
 
-    /// <summary>Only checks that the context is empty, because a context exists only through its subjects. Its ids are not reused.</summary>
+    /// <summary>
+    /// Only checks that the context is empty, because a context exists only through its subjects. Its ids are not
+    /// reused.
+    /// </summary>
     private async Task DeleteContextAsync(HttpContext context)
     {
         context.Require(Operation.Alter, Resource.Cluster);
@@ -58,7 +64,8 @@ internal sealed class ServerEndpoints(RegistryLog log)
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
-    private static Task WriteNoAssociationsAsync(HttpContext context) => context.WriteJsonAsync([], RegistryJson.Relaxed.IReadOnlyListString);
+    private static Task WriteNoAssociationsAsync(HttpContext context) =>
+        context.WriteJsonAsync([], RegistryJson.Relaxed.IReadOnlyListString);
 
     private async Task GetClusterIdsAsync(HttpContext context)
     {
@@ -67,12 +74,14 @@ internal sealed class ServerEndpoints(RegistryLog log)
             ["kafka-cluster"] = await log.GetClusterIdAsync(context.RequestAborted),
             ["schema-registry-cluster"] = "schema-registry"
         };
-        await context.WriteJsonAsync(new MetadataIdResponse("", new MetadataScope([], clusters)), RegistryJson.Relaxed.MetadataIdResponse);
+        await context.WriteJsonAsync(
+            new MetadataIdResponse("", new MetadataScope([], clusters)), RegistryJson.Relaxed.MetadataIdResponse);
     }
 }
 
 internal static class TextResponse
 {
     /// <summary>Responds with a string unchanged, such as a schema.</summary>
-    public static Task WriteTextAsync(this HttpContext context, string text) => context.WriteAsync(Encoding.UTF8.GetBytes(text));
+    public static Task WriteTextAsync(this HttpContext context, string text) =>
+        context.WriteAsync(Encoding.UTF8.GetBytes(text));
 }

@@ -79,7 +79,8 @@ internal sealed class SettingEndpoints(RegistryLog log)
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.ModeBody);
         var level = GetLevelToAlter(context);
         var force = context.GetQueryFlag("force");
-        await log.WriteAsync(state => SettingChanges.SetMode(state, level, request.Mode, force), context.RequestAborted);
+        await log.WriteAsync(
+            state => SettingChanges.SetMode(state, level, request.Mode, force), context.RequestAborted);
         ChangeLog.ModeSet(log.Logger, DescribeLevel(level), request.Mode!);
         await context.WriteJsonAsync(request, RegistryJson.Relaxed.ModeBody);
     }
@@ -88,7 +89,8 @@ internal sealed class SettingEndpoints(RegistryLog log)
     {
         var level = context.GetAuthorizedLevel(Operation.Alter);
         var recursive = context.GetQueryFlag("recursive");
-        var mode = await log.WriteAsync(state => SettingChanges.DeleteMode(state, level, recursive), context.RequestAborted);
+        var mode =
+            await log.WriteAsync(state => SettingChanges.DeleteMode(state, level, recursive), context.RequestAborted);
         ChangeLog.ModeSet(log.Logger, DescribeLevel(level), "that of the next wider level");
         await context.WriteJsonAsync(new ModeBody(mode), RegistryJson.Relaxed.ModeBody);
     }
@@ -106,7 +108,9 @@ internal sealed class SettingEndpoints(RegistryLog log)
 
     private static string DescribeLevel(string? level) => level ?? "the default context";
 
-    /// <summary>Writes settings without their subject. The path already names it; only the record in the topic includes it.</summary>
+    /// <summary>
+    /// Writes settings without their subject. The path already names it; only the record in the topic includes it.
+    /// </summary>
     private static Task WriteConfigAsync(HttpContext context, SubjectConfig config) =>
         context.WriteJsonAsync(config with { Subject = null }, RegistryJson.Relaxed.SubjectConfig);
 }

@@ -8,7 +8,8 @@ using Milena.Security;
 namespace Milena.SchemaRegistry.Api;
 
 /// <summary>Paths below <c>/subjects</c>.</summary>
-internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Registration registration, ResponseCache cache)
+internal sealed class SubjectEndpoints(
+    RegistryLog log, SchemaReader reader, Registration registration, ResponseCache cache)
 {
     public void Map(RegistryRoutes routes)
     {
@@ -54,8 +55,12 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var request = context.AuthorizeReferences(await context.ReadRequestAsync(RegistryJson.Relaxed.SchemaRequest));
         var state = await log.ReadAsync(context.RequestAborted);
         var found = context.FindInContexts(
-            state, log.Options, subject => registration.GetVersionBySchema(state, subject, request, context.GetQueryFlag("normalize"), context.GetQueryFlag("deleted")));
-        await WriteVersionAsync(context, state, found, reader.ReadAs(state, found, context.GetQueryValue("format")).Schema, request);
+            state,
+            log.Options,
+            subject => registration.GetVersionBySchema(
+                state, subject, request, context.GetQueryFlag("normalize"), context.GetQueryFlag("deleted")));
+        await WriteVersionAsync(
+            context, state, found, reader.ReadAs(state, found, context.GetQueryValue("format")).Schema, request);
     }
 
     /// <summary>The newest version whose metadata has all the properties that the query names.</summary>
@@ -64,15 +69,19 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var state = await log.ReadAsync(context.RequestAborted);
         var subject = context.GetAuthorizedSubject(state, Operation.Describe);
         var withDeleted = context.GetQueryFlag("deleted");
-        List<(string Key, string Value)> properties = [.. context.GetQueryValues("key").Zip(context.GetQueryValues("value"))];
-        var versions = state.VersionsOf(subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
+        List<(string Key, string Value)> properties =
+            [.. context.GetQueryValues("key").Zip(context.GetQueryValues("value"))];
+        var versions = state.VersionsOf(subject).Values.Where(version => withDeleted || !version.Deleted)
+            .Reverse()
+            .ToList();
         if (versions.Count == 0)
         {
             throw RegistryErrors.SubjectNotFound(subject);
         }
 
         var found = versions.Find(HasAllProperties) ?? throw RegistryErrors.SchemaNotInSubject(subject);
-        await WriteVersionAsync(context, state, found, reader.ReadAs(state, found, context.GetQueryValue("format")).Schema);
+        await WriteVersionAsync(
+            context, state, found, reader.ReadAs(state, found, context.GetQueryValue("format")).Schema);
 
         bool HasAllProperties(SchemaVersion version) =>
             version.Metadata is not null
@@ -88,7 +97,8 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var version = await log.RegisterAsync(
             current =>
             {
-                var decision = registration.Register(current, context.GetAuthorizedSubject(current, Operation.Write), request, normalize, force);
+                var decision = registration.Register(
+                    current, context.GetAuthorizedSubject(current, Operation.Write), request, normalize, force);
                 unchangedState = decision.Records.Count == 0 ? current : null;
                 return decision;
             },
@@ -112,8 +122,11 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var request = await context.ReadRequestAsync(RegistryJson.Relaxed.TagRequest);
         var number = VersionNumber.Parse(context.PathValue("version")!);
         var version = await log.WriteAsync(
-            state => registration.ChangeTags(state, context.GetAuthorizedSubject(state, Operation.Write), number, request), context.RequestAborted);
-        await context.WriteJsonAsync(SchemaResponse.ForRegistration(version, context.TakesFullResponses()), RegistryJson.Relaxed.SchemaResponse);
+            state =>
+                registration.ChangeTags(state, context.GetAuthorizedSubject(state, Operation.Write), number, request),
+            context.RequestAborted);
+        await context.WriteJsonAsync(
+            SchemaResponse.ForRegistration(version, context.TakesFullResponses()), RegistryJson.Relaxed.SchemaResponse);
     }
 
     private async Task DeleteSubjectAsync(HttpContext context)
@@ -123,13 +136,18 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var deleted = await log.WriteAsync(
             state =>
             {
-                var change = Deletion.DeleteSubject(state, context.GetAuthorizedSubject(state, Operation.Delete), permanent, earlierAttempt);
+                var change = Deletion.DeleteSubject(
+                    state, context.GetAuthorizedSubject(state, Operation.Delete), permanent, earlierAttempt);
                 earlierAttempt = change.Result;
                 return change;
             },
             context.RequestAborted,
             needsWrittenState: true);
-        ChangeLog.Deleted(log.Logger, context.GetAuthorizedSubject(log.State, Operation.Delete), string.Join(", ", deleted), permanent);
+        ChangeLog.Deleted(
+            log.Logger,
+            context.GetAuthorizedSubject(log.State, Operation.Delete),
+            string.Join(", ", deleted),
+            permanent);
         await context.WriteJsonAsync(deleted, RegistryJson.Relaxed.IReadOnlyListInt32);
     }
 
@@ -178,8 +196,14 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var version = VersionNumber.Parse(context.PathValue("version")!);
         var permanent = context.GetQueryFlag("permanent");
         var deleted = await log.WriteAsync(
-            state => Deletion.DeleteVersion(state, context.GetAuthorizedSubject(state, Operation.Delete), version, permanent), context.RequestAborted);
-        ChangeLog.Deleted(log.Logger, context.GetAuthorizedSubject(log.State, Operation.Delete), deleted.ToString(CultureInfo.InvariantCulture), permanent);
+            state => Deletion.DeleteVersion(
+                state, context.GetAuthorizedSubject(state, Operation.Delete), version, permanent),
+            context.RequestAborted);
+        ChangeLog.Deleted(
+            log.Logger,
+            context.GetAuthorizedSubject(log.State, Operation.Delete),
+            deleted.ToString(CultureInfo.InvariantCulture),
+            permanent);
         await context.WriteJsonAsync(deleted, RegistryJson.Relaxed.Int32);
     }
 
@@ -189,7 +213,11 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
         var subject = context.GetAuthorizedSubject(state, Operation.Describe);
         var number = VersionNumber.Parse(context.PathValue("version")!);
         var version = VersionNumber.Find(state, subject, number, withDeleted: true);
-        var ids = state.ReferrersOf(version).Where(other => !other.Deleted || context.GetQueryFlag("deleted")).Select(other => other.Id).Distinct().Order();
+        var ids = state.ReferrersOf(version)
+            .Where(other => !other.Deleted || context.GetQueryFlag("deleted"))
+            .Select(other => other.Id)
+            .Distinct()
+            .Order();
         await context.WriteJsonAsync(context.SelectPage(ids), RegistryJson.Relaxed.IReadOnlyListInt32);
     }
 
@@ -197,14 +225,21 @@ internal sealed class SubjectEndpoints(RegistryLog log, SchemaReader reader, Reg
     {
         var number = VersionNumber.Parse(context.PathValue("version")!);
         var state = await log.ReadAsync(context.RequestAborted);
-        var found = context.FindInContexts(state, log.Options, subject => VersionNumber.Find(state, subject, number, context.GetQueryFlag("deleted")));
+        var found = context.FindInContexts(
+            state, log.Options, subject => VersionNumber.Find(state, subject, number, context.GetQueryFlag("deleted")));
         return (state, reader.ReadAs(state, found, context.GetQueryValue("format")));
     }
 
     /// <param name="text">The schema in the form that the client asks for.</param>
-    private Task WriteVersionAsync(HttpContext context, RegistryState state, SchemaVersion version, string text, SchemaRequest? request = null)
+    private Task WriteVersionAsync(
+        HttpContext context, RegistryState state, SchemaVersion version, string text, SchemaRequest? request = null)
     {
-        var response = SchemaResponse.ForVersion(version, context.TakesFullResponses()) with { Schema = text, SchemaTags = context.FindTags(version) };
-        return cache.WriteAsync(context, response, state, new CacheCondition(context.GetPathSubject(state), Operation.Describe, request));
+        var response = SchemaResponse.ForVersion(version, context.TakesFullResponses()) with
+        {
+            Schema = text,
+            SchemaTags = context.FindTags(version),
+        };
+        return cache.WriteAsync(
+            context, response, state, new CacheCondition(context.GetPathSubject(state), Operation.Describe, request));
     }
 }

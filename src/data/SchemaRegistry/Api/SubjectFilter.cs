@@ -3,7 +3,10 @@ using Milena.Http;
 
 namespace Milena.SchemaRegistry.Api;
 
-/// <summary>The subjects that <c>subjectPrefix</c> asks for: <c>:*:orders</c> means those of every context whose names begin with "orders".</summary>
+/// <summary>
+/// The subjects that <c>subjectPrefix</c> asks for: <c>:*:orders</c> means those of every context whose names begin
+/// with "orders".
+/// </summary>
 internal static class SubjectFilter
 {
     public static Func<string, bool> FromRequest(HttpContext context)

@@ -6,9 +6,13 @@ using Milena.Security;
 
 namespace Milena.SchemaRegistry.Api;
 
-/// <summary>What authenticated clients may do with subjects. A client that may read or write a topic may see the schemas of its records.</summary>
+/// <summary>
+/// What authenticated clients may do with subjects. A client that may read or write a topic may see the schemas of its
+/// records.
+/// </summary>
 /// <remarks>
-/// Kafka's ACLs have no subjects. So the ACLs of the subject's topic apply, and those of the cluster for settings that belong to no single subject.
+/// Kafka's ACLs have no subjects. So the ACLs of the subject's topic apply, and those of the cluster for settings that
+/// belong to no single subject.
 /// </remarks>
 internal static class SubjectPermissions
 {
@@ -44,13 +48,16 @@ internal static class SubjectPermissions
         }
     }
 
-    public static bool MaySee(this HttpContext context, string subject) => context.Caller() is not { } caller || caller.MaySee(subject);
+    public static bool MaySee(this HttpContext context, string subject) =>
+        context.Caller() is not { } caller || caller.MaySee(subject);
 
-    public static bool MaySee(this HttpCaller caller, string subject) => caller.WouldAllow(Operation.Describe, GetAclResource(subject));
+    public static bool MaySee(this HttpCaller caller, string subject) =>
+        caller.WouldAllow(Operation.Describe, GetAclResource(subject));
 
     /// <summary>The versions with a schema that the client may see.</summary>
     /// <exception cref="RejectedException">The client may see none of them.</exception>
-    public static ImmutableList<SchemaVersion> FilterVisibleVersions(this HttpContext context, ImmutableList<SchemaVersion> versions)
+    public static ImmutableList<SchemaVersion> FilterVisibleVersions(
+        this HttpContext context, ImmutableList<SchemaVersion> versions)
     {
         if (context.Caller() is not { } caller)
         {
@@ -68,7 +75,10 @@ internal static class SubjectPermissions
         return visible;
     }
 
-    /// <summary>Checks that the client may see every referenced subject, because a schema reveals the schemas that it references.</summary>
+    /// <summary>
+    /// Checks that the client may see every referenced subject, because a schema reveals the schemas that it
+    /// references.
+    /// </summary>
     /// <exception cref="RejectedException">The request references a subject that the client may not see.</exception>
     public static SchemaRequest AuthorizeReferences(this HttpContext context, SchemaRequest request)
     {

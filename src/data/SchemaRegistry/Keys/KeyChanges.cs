@@ -166,7 +166,9 @@ internal static class KeyChanges
         return new(1, [new(kek.Key, null)]);
     }
 
-    /// <param name="isRepeated">Whether an earlier decision of this request may have been written in part, or whole.</param>
+    /// <param name="isRepeated">
+    /// Whether an earlier decision of this request may have been written in part, or whole.
+    /// </param>
     /// <returns>The number of versions.</returns>
     public static WriteDecision<int> ChangeDeks(KeyState state, DekPath path, KeyAction action, bool isRepeated)
     {
@@ -183,7 +185,9 @@ internal static class KeyChanges
 
         if (action != KeyAction.DeleteForGood)
         {
-            return new(deks.Count, [.. deks.Select(dek => KeyState.RecordOf(dek with { Deleted = action == KeyAction.Delete }))]);
+            return new(
+                deks.Count,
+                [.. deks.Select(dek => KeyState.RecordOf(dek with { Deleted = action == KeyAction.Delete }))]);
         }
 
         if (!deks.All(dek => dek.Deleted == true))
@@ -232,7 +236,8 @@ internal static class KeyChanges
         }
     }
 
-    private static RejectedException CreateAlreadyExistsError(string name) => new(40971, $"There is a key '{name}' already. Choose another name.");
+    private static RejectedException CreateAlreadyExistsError(string name) =>
+        new(40971, $"There is a key '{name}' already. Choose another name.");
 
     private static RejectedException CreateNotSoftDeletedError(string name) =>
         new(40471, $"The key '{name}' is still live. Delete it without permanent=true first.");

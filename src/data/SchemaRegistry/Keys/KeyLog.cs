@@ -1,6 +1,9 @@
 namespace Milena.SchemaRegistry.Keys;
 
-/// <summary>The encryption keys on their own topic. The first request for a key opens it, and the first key creates it. Thread-safe.</summary>
+/// <summary>
+/// The encryption keys on their own topic. The first request for a key opens it, and the first key creates it.
+/// Thread-safe.
+/// </summary>
 /// <remarks>
 /// Keys cannot share the topic of the schemas. After a lost write race, every registry rewrites the affected record,
 /// and a registry that does not know the record's kind would write a tombstone.
@@ -33,7 +36,8 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     }
 
     /// <inheritdoc cref="RegistryLog.WriteAsync"/>
-    public async Task<T> WriteAsync<T>(Func<KeyState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
+    public async Task<T> WriteAsync<T>(
+        Func<KeyState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
     {
         var log = await GetOrOpenLogAsync(cancellation);
         return await log.WriteAsync(state => decide(state.Keys), cancellation, needsWrittenState);
@@ -57,7 +61,8 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (_log is null)
             {
-                _log = new RegistryLog(options with { Topic = $"{options.Topic}_keys", TopicSettings = Settings }, schemas.Logger);
+                _log = new RegistryLog(
+                    options with { Topic = $"{options.Topic}_keys", TopicSettings = Settings }, schemas.Logger);
                 _log.Open(client, createTopic: false);
             }
 

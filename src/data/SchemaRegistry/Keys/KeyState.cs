@@ -4,7 +4,10 @@ using System.Text.Json.Serialization;
 
 namespace Milena.SchemaRegistry.Keys;
 
-/// <summary>A key encryption key: the name of a key that stays in a key service. Requests, responses and the topic have this form.</summary>
+/// <summary>
+/// A key encryption key: the name of a key that stays in a key service. Requests, responses and the topic have this
+/// form.
+/// </summary>
 /// <param name="Ts">When it was registered, in milliseconds since 1970.</param>
 internal sealed record Kek(
     string? Name, string? KmsType, string? KmsKeyId, IReadOnlyDictionary<string, string>? KmsProps,
@@ -14,10 +17,19 @@ internal sealed record Kek(
     public RecordKey Key => new(RecordKey.Kek, Name);
 }
 
-/// <summary>A data encryption key, encrypted with its <see cref="Kek"/>. Requests, responses and the topic have this form.</summary>
+/// <summary>
+/// A data encryption key, encrypted with its <see cref="Kek"/>. Requests, responses and the topic have this form.
+/// </summary>
 /// <param name="EncryptedKeyMaterial">In base64.</param>
 /// <param name="Ts">When it was registered, in milliseconds since 1970. Serializers rotate keys by it.</param>
-internal sealed record Dek(string? KekName, string? Subject, int? Version, string? Algorithm, string? EncryptedKeyMaterial, long? Ts, bool? Deleted)
+internal sealed record Dek(
+    string? KekName,
+    string? Subject,
+    int? Version,
+    string? Algorithm,
+    string? EncryptedKeyMaterial,
+    long? Ts,
+    bool? Deleted)
 {
     /// <summary>Only the subject may contain a slash, so the text is unambiguous.</summary>
     [JsonIgnore]
@@ -37,7 +49,8 @@ internal sealed record KeyState
     public ImmutableDictionary<(string Kek, string Subject), ImmutableList<Dek>> Deks { get; private init; } =
         ImmutableDictionary<(string, string), ImmutableList<Dek>>.Empty;
 
-    public IEnumerable<RecordKey> All => Keks.Values.Select(kek => kek.Key).Concat(Deks.Values.SelectMany(deks => deks).Select(dek => dek.Key));
+    public IEnumerable<RecordKey> All =>
+        Keks.Values.Select(kek => kek.Key).Concat(Deks.Values.SelectMany(deks => deks).Select(dek => dek.Key));
 
     public static KeyValuePair<RecordKey, byte[]?> ToRecord(Kek kek) =>
         new(kek.Key, JsonSerializer.SerializeToUtf8Bytes(kek, RegistryJson.Relaxed.Kek));
@@ -99,7 +112,8 @@ internal sealed record KeyState
         return this with { Deks = deks.IsEmpty ? Deks.Remove(group) : Deks.SetItem(group, deks) };
     }
 
-    private static JsonException CreateKeyMismatchError() => new("It is another encryption key than the record's key names.");
+    private static JsonException CreateKeyMismatchError() =>
+        new("It is another encryption key than the record's key names.");
 
     private static (string Kek, string Subject) ParseKekAndSubject(RecordKey key) =>
         key.Subject?.Split('/', KeyParts) is [_, _, var kek, var subject] ? (kek, subject) : ("", "");

@@ -3,15 +3,21 @@ using Milena.Http;
 
 namespace Milena.SchemaRegistry.Mirroring;
 
-/// <summary>Fetches missing schemas from the source registries of mirrors, because a mirrored record may arrive before its schema is copied.</summary>
+/// <summary>
+/// Fetches missing schemas from the source registries of mirrors, because a mirrored record may arrive before its
+/// schema is copied.
+/// </summary>
 internal static partial class MirroredReads
 {
     /// <summary>Less than the 30 s that most clients wait.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>The newest state, which has the schema if any registry has. Clients take "not found" as final.</summary>
+    /// <summary>
+    /// The newest state, which has the schema if any registry has. Clients take "not found" as final.
+    /// </summary>
     /// <exception cref="RejectedException">The schema is not here, and a source does not respond.</exception>
-    public static Task<RegistryState> ReadStateWithSchemaAsync(this RegistryLog log, ContextId id, CancellationToken cancellation)
+    public static Task<RegistryState> ReadStateWithSchemaAsync(
+        this RegistryLog log, ContextId id, CancellationToken cancellation)
     {
         var path = $"schemas/ids/{id.Id}";
         if (id.Context != SubjectName.DefaultContext)
@@ -26,8 +32,13 @@ internal static partial class MirroredReads
     public static Task<RegistryState> ReadWithAsync(this RegistryLog log, Guid guid, CancellationToken cancellation) =>
         log.ReadStateWithSchemaAsync(state => state.FindId(guid) is not null, $"schemas/guids/{guid}", cancellation);
 
-    /// <summary>Registers a schema. A new one is looked for at the sources first, so that it keeps the id and version that it has there.</summary>
-    /// <remarks>The registration proceeds if a source does not respond, because the new id cannot collide with the source's ids.</remarks>
+    /// <summary>
+    /// Registers a schema. A new one is looked for at the sources first, so that it keeps the id and version that it
+    /// has there.
+    /// </summary>
+    /// <remarks>
+    /// The registration proceeds if a source does not respond, because the new id cannot collide with the source's ids.
+    /// </remarks>
     public static async Task<SchemaVersion> RegisterAsync(
         this RegistryLog log, Func<RegistryState, WriteDecision<SchemaVersion>> decide, CancellationToken cancellation)
     {
@@ -76,7 +87,8 @@ internal static partial class MirroredReads
     }
 
     /// <returns>Why a source could not be asked; null if all have responded.</returns>
-    private static async Task<string?> FetchFromSourcesAsync(IReadOnlyList<RegistryMirror> mirrors, string? path, CancellationToken cancellation)
+    private static async Task<string?> FetchFromSourcesAsync(
+        IReadOnlyList<RegistryMirror> mirrors, string? path, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);
@@ -85,13 +97,19 @@ internal static partial class MirroredReads
             await Task.WhenAll(mirrors.Select(mirror => mirror.FetchAsync(path, timeout.Token)));
             return null;
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or ObjectDisposedException or System.Text.Json.JsonException
-            && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is HttpRequestException or OperationCanceledException or ObjectDisposedException
+                or System.Text.Json.JsonException
+                && !cancellation.IsCancellationRequested)
         {
-            return e is OperationCanceledException ? $"It has not been read within {Timeout.TotalSeconds} s." : e.Message;
+            return e is OperationCanceledException
+                ? $"It has not been read within {Timeout.TotalSeconds} s."
+                : e.Message;
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A schema is registered without a look at the registry of a mirror's source: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A schema is registered without a look at the registry of a mirror's source: {Reason}")]
     private static partial void RegistersAlone(ILogger log, string reason);
 }

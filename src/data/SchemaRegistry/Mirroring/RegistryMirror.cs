@@ -9,7 +9,9 @@ using Milena.SchemaRegistry.Rules;
 namespace Milena.SchemaRegistry.Mirroring;
 
 /// <summary>A note about a subject that the mirror could not copy unchanged.</summary>
-/// <param name="IsConflict">Whether records with schemas of the subject cannot be read, or are read wrongly, on one side.</param>
+/// <param name="IsConflict">
+/// Whether records with schemas of the subject cannot be read, or are read wrongly, on one side.
+/// </param>
 public sealed record SchemaNote(string Subject, string Text, bool IsConflict = false);
 
 /// <summary>Copies the schemas of another registry into this one, with their ids, and this one's back to it.</summary>
@@ -19,7 +21,10 @@ public sealed class RegistryMirror
     /// <summary>Once a cluster has had a mirror, its own schema ids start here, far above the source's ids.</summary>
     internal const int FirstOwnId = 10_000_000;
 
-    /// <summary>The minimum distance of a new local id from the highest id, because the source counts on from the highest id that it has imported.</summary>
+    /// <summary>
+    /// The minimum distance of a new local id from the highest id, because the source counts on from the highest id
+    /// that it has imported.
+    /// </summary>
     private const int IdGap = 10_000;
 
     private readonly RegistryLog _log;
@@ -31,7 +36,9 @@ public sealed class RegistryMirror
     /// <summary>The subjects at the source that are known not to be left in the import mode.</summary>
     private readonly HashSet<string> _subjectsOutOfImportMode = [];
 
-    /// <param name="source">Its base address is the other registry's, and ends with a slash. The caller disposes it.</param>
+    /// <param name="source">
+    /// Its base address is the other registry's, and ends with a slash. The caller disposes it.
+    /// </param>
     public RegistryMirror(LocalRegistry registry, HttpClient source)
     {
         _log = registry.Log;
@@ -47,10 +54,15 @@ public sealed class RegistryMirror
     }
 
     /// <summary>Copies what is new. One call at a time.</summary>
-    /// <param name="follows">Whether the source decides about a subject: its settings and deletions are copied. New versions always are.</param>
+    /// <param name="follows">
+    /// Whether the source decides about a subject: its settings and deletions are copied. New versions always are.
+    /// </param>
     /// <param name="returns">Whether a subject's versions are written to the source; null to write nothing.</param>
-    /// <exception cref="HttpRequestException">The source's registry refuses to be read, or does not respond.</exception>
-    public async Task<IReadOnlyList<SchemaNote>> CopyAsync(Func<string, bool> follows, Func<string, bool>? returns, CancellationToken cancellation)
+    /// <exception cref="HttpRequestException">
+    /// The source's registry refuses to be read, or does not respond.
+    /// </exception>
+    public async Task<IReadOnlyList<SchemaNote>> CopyAsync(
+        Func<string, bool> follows, Func<string, bool>? returns, CancellationToken cancellation)
     {
         var (versions, aliases) = await _source.ReadAsync(cancellation);
         var copy = await CopyVersionsFromSourceAsync(versions, follows, cancellation);
@@ -120,7 +132,8 @@ public sealed class RegistryMirror
         }
     }
 
-    private async Task<VersionCopy> CopyVersionsFromSourceAsync(IReadOnlyList<SchemaVersion> versions, Func<string, bool> follows, CancellationToken cancellation)
+    private async Task<VersionCopy> CopyVersionsFromSourceAsync(
+        IReadOnlyList<SchemaVersion> versions, Func<string, bool> follows, CancellationToken cancellation)
     {
         await _log.ReadAsync(cancellation, neverFromMemory: true);
         var copy = new VersionCopy(versions, async version =>
@@ -141,7 +154,8 @@ public sealed class RegistryMirror
     /// <exception cref="RejectedException">Its id means another schema here.</exception>
     private WriteDecision<int> DecideVersionCopy(RegistryState state, SchemaVersion version, Func<string, bool> follows)
     {
-        if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id)) is [var localVersion, ..])
+        if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id))
+            is [var localVersion, ..])
         {
             // All versions with the same id must have the same schema text.
             if (!IsSameSchema(state, version, localVersion))
@@ -151,7 +165,12 @@ public sealed class RegistryMirror
                     + "read. Delete that version permanently if no record needs it.");
             }
 
-            version = localVersion with { Subject = version.Subject, Version = version.Version, Deleted = version.Deleted };
+            version = localVersion with
+            {
+                Subject = version.Subject,
+                Version = version.Version,
+                Deleted = version.Deleted,
+            };
         }
 
         var localVersions = state.VersionsOf(version.Subject);
@@ -191,7 +210,9 @@ public sealed class RegistryMirror
         return normalizedText is not null && normalizedText == _reader.TryRead(state, right)?.NormalizedText;
 
         IEnumerable<(string Name, int? Id)> GetReferencedIds(SchemaVersion version) => state.ReferencesOf(version)
-            .Select(reference => (reference.Name, state.VersionsOf(reference.Subject).GetValueOrDefault(reference.Version)?.Id));
+            .Select(
+                reference =>
+                    (reference.Name, state.VersionsOf(reference.Subject).GetValueOrDefault(reference.Version)?.Id));
     }
 
     private async Task<List<SchemaNote>> CopyVersionsBackToSourceAsync(
@@ -212,10 +233,13 @@ public sealed class RegistryMirror
         }
 
         var localVersions = _log.State.Subjects.Values.SelectMany(subject => subject.Values);
-        var copy = new VersionCopy(localVersions, version => ImportAtSourceAsync(version, sourceSubjects, cancellation));
+        var copy =
+            new VersionCopy(localVersions, version => ImportAtSourceAsync(version, sourceSubjects, cancellation));
         await copy.RunAsync(version => returns(version.Subject) && HasSharedId(version));
         return copy.Refused.ConvertAll(entry => new SchemaNote(
-            entry.Version.Subject, $"The schema with the id {entry.Version.Id} does not go back to the source. {entry.Reason}", IsConflict: true));
+            entry.Version.Subject,
+            $"The schema with the id {entry.Version.Id} does not go back to the source. {entry.Reason}",
+            IsConflict: true));
 
         // Other ids were assigned before the mirror, or belong to schemas that the source has deleted permanently.
         bool HasSharedId(SchemaVersion version) => HasLocalId(version) || sourceIds.Contains(GetContextId(version));
@@ -245,7 +269,8 @@ public sealed class RegistryMirror
         {
             await _source.ImportAsync(version, cancellation);
         }
-        catch (HttpRequestException e) when (e.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError)
+        catch (HttpRequestException e)
+            when (e.StatusCode is >= HttpStatusCode.BadRequest and < HttpStatusCode.InternalServerError)
         {
             throw RegistryErrors.NotPermitted(e.Message);
         }
@@ -260,7 +285,10 @@ public sealed class RegistryMirror
         new(SubjectName.ContextOf(version.Subject), version.Id);
 
     private async Task<List<SchemaNote>> CopySettingsFromSourceAsync(
-        IReadOnlyList<SchemaVersion> versions, IReadOnlyList<string> aliases, Func<string, bool> follows, CancellationToken cancellation)
+        IReadOnlyList<SchemaVersion> versions,
+        IReadOnlyList<string> aliases,
+        Func<string, bool> follows,
+        CancellationToken cancellation)
     {
         var notes = new List<SchemaNote>();
         var subjects = versions.Select(version => version.Subject).Concat(aliases).ToHashSet();
@@ -288,7 +316,8 @@ public sealed class RegistryMirror
 
                 if (contexts.Contains(level) && FindLocalOnlySubject(level) is { } localSubject)
                 {
-                    notes.Add(new(name, $"The source's settings differ, and are not copied: they would also apply to this cluster's subject {localSubject}."));
+                    notes.Add(
+                        new(name, $"The source's settings differ, and are not copied: they would also apply to this cluster's subject {localSubject}."));
                     continue;
                 }
 
@@ -328,7 +357,8 @@ public sealed class RegistryMirror
             subject,
             JsonSerializer.SerializeToElement(request, RegistryJson.Relaxed.JsonObject));
         var before = isWidest ? Levels.GetEffectiveConfig(state, subject) : localConfig;
-        var isSame = before is not null && JsonNode.DeepEquals(SettingChanges.AsRequest(before), SettingChanges.AsRequest(change.Result));
+        var isSame = before is not null
+            && JsonNode.DeepEquals(SettingChanges.AsRequest(before), SettingChanges.AsRequest(change.Result));
         return new(true, isSame ? [] : change.Records);
     }
 
@@ -343,15 +373,22 @@ public sealed class RegistryMirror
         foreach (var context in idsAtRisk.GroupBy(pair => pair.Key.Context))
         {
             var (id, holders) = context.MinBy(pair => pair.Key.Id);
-            yield return new(holders[0].Subject, $"It has the id {id.Id}, which the source does not have, and may still give to another schema.");
+            yield return new(
+                holders[0].Subject,
+                $"It has the id {id.Id}, which the source does not have, and may still give to another schema.");
         }
     }
 
-    /// <summary>Without the source's keys, records cannot be read here, and a writer would make another key under the same version.</summary>
+    /// <summary>
+    /// Without the source's keys, records cannot be read here, and a writer would make another key under the same
+    /// version.
+    /// </summary>
     private async Task<IEnumerable<SchemaNote>> FindMissingKeysAsync(
         IReadOnlyList<SchemaVersion> versions, Func<string, bool> follows, CancellationToken cancellation)
     {
-        if (!versions.Any(version => SchemaEndpoints.HasRule(version, "ENCRYPT") || SchemaEndpoints.HasRule(version, "ENCRYPT_PAYLOAD")))
+        if (!versions.Any(
+            version =>
+                SchemaEndpoints.HasRule(version, "ENCRYPT") || SchemaEndpoints.HasRule(version, "ENCRYPT_PAYLOAD")))
         {
             return [];
         }

@@ -19,7 +19,8 @@ internal sealed class RemoteRegistry(HttpClient http)
 
     /// <summary>All versions of all contexts, including soft-deleted ones.</summary>
     /// <returns>Also the subjects that are aliases, if the registry lists them.</returns>
-    public async Task<(IReadOnlyList<SchemaVersion> Versions, IReadOnlyList<string> Aliases)> ReadAsync(CancellationToken cancellation)
+    public async Task<(IReadOnlyList<SchemaVersion> Versions, IReadOnlyList<string> Aliases)> ReadAsync(
+        CancellationToken cancellation)
     {
         // In this order, so that a version that is registered between the two lists does not look deleted.
         if (await ListInAllContextsAsync("schemas?deleted=true&aliases=true", cancellation) is not { } all
@@ -38,13 +39,16 @@ internal sealed class RemoteRegistry(HttpClient http)
         return ([.. versions], [.. aliases]);
     }
 
-    /// <summary>Asks for one version, because a list of several pages may leave it out when an earlier one is deleted meanwhile.</summary>
+    /// <summary>
+    /// Asks for one version, because a list of several pages may leave it out when an earlier one is deleted meanwhile.
+    /// </summary>
     public async Task<bool> IsLiveAsync(SchemaVersion version, CancellationToken cancellation) =>
         (await ListVersionNumbersAsync(version.Subject, withDeleted: false, cancellation)).Contains(version.Version);
 
     /// <param name="levels">Subjects and contexts; the empty string is the default context.</param>
     /// <returns>Null for a level without settings of its own.</returns>
-    public async Task<IReadOnlyDictionary<string, JsonNode?>> ReadSettingsAsync(IEnumerable<string> levels, CancellationToken cancellation)
+    public async Task<IReadOnlyDictionary<string, JsonNode?>> ReadSettingsAsync(
+        IEnumerable<string> levels, CancellationToken cancellation)
     {
         var settings = new ConcurrentDictionary<string, JsonNode?>();
         await RequestInParallelAsync(
@@ -86,9 +90,11 @@ internal sealed class RemoteRegistry(HttpClient http)
 
         var previousMode = await ReadModeAsync(modePath, cancellation);
         var request = new SchemaRequest(
-            version.Schema, version.SchemaType, version.References, version.Metadata, version.RuleSet, version.Id, version.Version);
+            version.Schema, version.SchemaType, version.References, version.Metadata, version.RuleSet, version.Id,
+            version.Version);
         // Without force, the mode is refused for a subject that has versions.
-        await SendAsync(HttpMethod.Put, $"{modePath}?force=true", new JsonObject { ["mode"] = Levels.Import }, cancellation);
+        await SendAsync(
+            HttpMethod.Put, $"{modePath}?force=true", new JsonObject { ["mode"] = Levels.Import }, cancellation);
         try
         {
             var response = await SendAsync(
@@ -98,12 +104,14 @@ internal sealed class RemoteRegistry(HttpClient http)
                 cancellation);
             if ((int?)response?["id"] != version.Id)
             {
-                throw new HttpRequestException($"The registry gave it the id {response?["id"]}.", null, HttpStatusCode.Conflict);
+                throw new HttpRequestException(
+                    $"The registry gave it the id {response?["id"]}.", null, HttpStatusCode.Conflict);
             }
         }
         finally
         {
-            // Restore the mode even if the mirror is stopping: applications at the source cannot register schemas in import mode.
+            // Restore the mode even if the mirror is stopping: applications at the source cannot register schemas in
+            // import mode.
             if (previousMode is Levels.ReadWrite)
             {
                 var body = new JsonObject { ["mode"] = previousMode };
@@ -159,9 +167,15 @@ internal sealed class RemoteRegistry(HttpClient http)
                 var live = await ListVersionNumbersAsync(subject, withDeleted: false, stop);
                 foreach (var number in all)
                 {
-                    if (await FindAsync($"subjects/{UrlEncode(subject)}/versions/{number}?deleted=true", stop) is { } version)
+                    if (await FindAsync($"subjects/{UrlEncode(subject)}/versions/{number}?deleted=true", stop)
+                        is { } version)
                     {
-                        versions.Enqueue(ParseVersion(version) with { Subject = SubjectName.Qualify(null, subject), Deleted = !live.Contains(number) });
+                        versions.Enqueue(
+                            ParseVersion(version) with
+                            {
+                                Subject = SubjectName.Qualify(null, subject),
+                                Deleted = !live.Contains(number),
+                            });
                     }
                 }
             },
@@ -169,7 +183,8 @@ internal sealed class RemoteRegistry(HttpClient http)
         return [.. versions];
     }
 
-    private async Task<List<int>> ListVersionNumbersAsync(string subject, bool withDeleted, CancellationToken cancellation)
+    private async Task<List<int>> ListVersionNumbersAsync(
+        string subject, bool withDeleted, CancellationToken cancellation)
     {
         var query = withDeleted ? "?deleted=true" : "";
         var response = await FindAsync($"subjects/{UrlEncode(subject)}/versions{query}", cancellation);
@@ -181,7 +196,10 @@ internal sealed class RemoteRegistry(HttpClient http)
         return [.. numbers.Select(number => (int)number!)];
     }
 
-    /// <summary>Lists across all contexts, or else without the wildcard: a registry without contexts treats it as a literal prefix, and lists nothing.</summary>
+    /// <summary>
+    /// Lists across all contexts, or else without the wildcard: a registry without contexts treats it as a literal
+    /// prefix, and lists nothing.
+    /// </summary>
     private async Task<List<JsonNode>?> ListInAllContextsAsync(string path, CancellationToken cancellation)
     {
         var all = await ReadPagesAsync($"{path}&subjectPrefix={UrlEncode(SubjectName.AnyContext)}", cancellation);
@@ -198,7 +216,8 @@ internal sealed class RemoteRegistry(HttpClient http)
                 return null;
             }
 
-            // A short page need not be the last: the registry may have a lower limit. A registry without pages repeats its list.
+            // A short page need not be the last: the registry may have a lower limit. A registry without pages repeats
+            // its list.
             var isRepeated = page.Count > 0 && all.Count > 0 && JsonNode.DeepEquals(page[0], all[0]);
             if (page.Count == 0 || isRepeated)
             {
@@ -209,7 +228,8 @@ internal sealed class RemoteRegistry(HttpClient http)
         }
     }
 
-    private async Task<JsonNode?> SendAsync(HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
+    private async Task<JsonNode?> SendAsync(
+        HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(method, path);
         request.Headers.Add("Confluent-Accept-Unknown-Properties", "true");
@@ -231,7 +251,9 @@ internal sealed class RemoteRegistry(HttpClient http)
                     response.StatusCode);
             }
 
-            return json ?? throw new HttpRequestException($"{http.BaseAddress} responds with something else than JSON. Is it a schema registry?");
+            return json
+                ?? throw new HttpRequestException(
+                    $"{http.BaseAddress} responds with something else than JSON. Is it a schema registry?");
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
@@ -275,8 +297,14 @@ internal sealed class RemoteRegistry(HttpClient http)
             Deleted: false);
     }
 
-    private static Task RequestInParallelAsync(IEnumerable<string> names, Func<string, CancellationToken, ValueTask> request, CancellationToken cancellation) =>
-        Parallel.ForEachAsync(names, new ParallelOptions { MaxDegreeOfParallelism = MaxParallelRequests, CancellationToken = cancellation }, request);
+    private static Task RequestInParallelAsync(
+        IEnumerable<string> names,
+        Func<string, CancellationToken, ValueTask> request,
+        CancellationToken cancellation) =>
+        Parallel.ForEachAsync(
+            names,
+            new ParallelOptions { MaxDegreeOfParallelism = MaxParallelRequests, CancellationToken = cancellation },
+            request);
 
     private static string UrlEncode(string text) => Uri.EscapeDataString(text);
 }

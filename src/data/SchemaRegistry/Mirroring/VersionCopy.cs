@@ -3,9 +3,14 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Mirroring;
 
-/// <summary>One pass that copies versions from one registry to another, each after those that it refers to. It serves both directions.</summary>
+/// <summary>
+/// One pass that copies versions from one registry to another, each after those that it refers to. It serves both
+/// directions.
+/// </summary>
 /// <param name="all">The versions of the registry that is read.</param>
-/// <param name="put">Stores a version, and returns the number that it has in the other registry. Throws a rejection if that cannot be.</param>
+/// <param name="put">
+/// Stores a version, and returns the number that it has in the other registry. Throws a rejection if that cannot be.
+/// </param>
 internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVersion, Task<int>> put)
 {
     private readonly Dictionary<SubjectVersion, SchemaVersion> _versions = all.ToDictionary(version => version.Key);
@@ -22,10 +27,11 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
             .Select(pair => (pair.Key, pair.Value!.Value));
 
     /// <summary>
-    /// The number for a version among those of its subject in another registry. Records need the id, so a version whose number belongs to another
-    /// schema there takes the next free one.
+    /// The number for a version among those of its subject in another registry. Records need the id, so a version whose
+    /// number belongs to another schema there takes the next free one.
     /// </summary>
-    public static (int Number, bool IsThere) ChooseVersionNumber(SchemaVersion version, IReadOnlyCollection<SchemaVersion> others)
+    public static (int Number, bool IsThere) ChooseVersionNumber(
+        SchemaVersion version, IReadOnlyCollection<SchemaVersion> others)
     {
         var sameNumber = others.FirstOrDefault(other => other.Version == version.Version);
         if (sameNumber?.Id == version.Id)
@@ -50,7 +56,9 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
 
     public async Task RunAsync(Func<SchemaVersion, bool> wanted)
     {
-        foreach (var version in _versions.Values.Where(wanted).OrderBy(version => version.Version).ThenBy(version => version.Id))
+        foreach (var version in _versions.Values.Where(wanted)
+            .OrderBy(version => version.Version)
+            .ThenBy(version => version.Id))
         {
             await CopyWithReferencesAsync(version);
         }

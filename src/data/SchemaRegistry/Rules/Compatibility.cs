@@ -16,7 +16,11 @@ internal sealed class Compatibility(SchemaReader reader)
     /// <param name="previous">The oldest first. Levels that are not transitive compare with the last one alone.</param>
     /// <returns>The incompatibilities; empty if there are none.</returns>
     public IReadOnlyList<string> FindProblems(
-        RegistryState state, string subject, ParsedSchema schema, JsonElement? metadata, IEnumerable<SchemaVersion> previous)
+        RegistryState state,
+        string subject,
+        ParsedSchema schema,
+        JsonElement? metadata,
+        IEnumerable<SchemaVersion> previous)
     {
         var config = Levels.GetEffectiveConfig(state, subject);
         var level = config.CompatibilityLevel!;
@@ -31,7 +35,9 @@ internal sealed class Compatibility(SchemaReader reader)
         {
             if (config.CompatibilityGroup is { Length: > 0 } group)
             {
-                newestFirst.RemoveAll(version => DataContract.FindProperty(version.Metadata, group) != DataContract.FindProperty(metadata, group));
+                newestFirst.RemoveAll(
+                    version => DataContract.FindProperty(version.Metadata, group)
+                        != DataContract.FindProperty(metadata, group));
             }
 
             var isTransitive = level.EndsWith(Transitive, StringComparison.Ordinal);
@@ -50,12 +56,17 @@ internal sealed class Compatibility(SchemaReader reader)
         return problems;
     }
 
-    private List<string> CompareWithVersion(RegistryState state, SubjectConfig config, ParsedSchema schema, SchemaVersion version)
+    private List<string> CompareWithVersion(
+        RegistryState state, SubjectConfig config, ParsedSchema schema, SchemaVersion version)
     {
         var old = reader.Read(state, version);
         if (old.Format != schema.Format)
         {
-            return [$"The schema's type changes from {version.Type} to {SchemaTypes.GetStoredName(schema.Format) ?? SchemaTypes.Avro}", FormatOldVersion(version)];
+            return
+            [
+                $"The schema's type changes from {version.Type} to {SchemaTypes.GetStoredName(schema.Format) ?? SchemaTypes.Avro}",
+                FormatOldVersion(version),
+            ];
         }
 
         var level = config.CompatibilityLevel!;

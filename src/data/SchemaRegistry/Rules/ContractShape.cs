@@ -102,12 +102,15 @@ internal static class ContractShape
         var mode = FindString(rule, "mode") ?? "WRITEREAD";
         if (!modes.Contains(mode))
         {
-            throw RegistryErrors.InvalidRules($"The rule '{name}' has the mode {mode}. Rules in {list} have one of {string.Join(", ", modes)}.");
+            throw RegistryErrors.InvalidRules(
+                $"The rule '{name}' has the mode {mode}. Rules in {list} have one of {string.Join(", ", modes)}.");
         }
 
-        if (mode is not ("WRITEREAD" or "UPDOWN") && (FindString(rule, "onSuccess") + FindString(rule, "onFailure")).Contains(','))
+        if (mode is not ("WRITEREAD" or "UPDOWN")
+            && (FindString(rule, "onSuccess") + FindString(rule, "onFailure")).Contains(','))
         {
-            throw RegistryErrors.InvalidRules($"The rule '{name}' has several actions, which only WRITEREAD and UPDOWN may have.");
+            throw RegistryErrors.InvalidRules(
+                $"The rule '{name}' has several actions, which only WRITEREAD and UPDOWN may have.");
         }
     }
 
@@ -138,7 +141,8 @@ internal static class ContractShape
     private static bool IsMapOf(JsonElement value, Func<JsonElement, bool> isValid) =>
         value.ValueKind == JsonValueKind.Object && value.EnumerateObject().All(property => isValid(property.Value));
 
-    private static bool IsScalarList(JsonElement value) => value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(IsScalar);
+    private static bool IsScalarList(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Array && value.EnumerateArray().All(IsScalar);
 
     private static bool IsScalar(JsonElement value) =>
         value.ValueKind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False;

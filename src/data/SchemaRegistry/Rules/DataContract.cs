@@ -5,10 +5,14 @@ using Milena.SchemaRegistry.Api;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Metadata and rules of schemas. What a request omits is taken from the previous version and from the settings.</summary>
+/// <summary>
+/// Metadata and rules of schemas. What a request omits is taken from the previous version and from the settings.
+/// </summary>
 internal static class DataContract
 {
-    /// <summary>A property of the metadata that holds the number of the version. Registered schemas may lack it.</summary>
+    /// <summary>
+    /// A property of the metadata that holds the number of the version. Registered schemas may lack it.
+    /// </summary>
     private const string VersionProperty = "confluent:version";
     private const string Properties = "properties";
 
@@ -17,7 +21,8 @@ internal static class DataContract
     /// <summary>Completes a request with the inherited, default and override metadata and rules.</summary>
     /// <param name="latest">The newest version of the subject.</param>
     /// <param name="newVersion">Null for a schema that is only looked up.</param>
-    public static SchemaRequest Complete(SchemaRequest request, SubjectConfig config, SchemaVersion? latest, int? newVersion)
+    public static SchemaRequest Complete(
+        SchemaRequest request, SubjectConfig config, SchemaVersion? latest, int? newVersion)
     {
         var metadata = AsObjectOrNull(request.Metadata) ?? latest?.Metadata;
         metadata = MergeMetadata(config.DefaultMetadata, metadata);
@@ -40,7 +45,8 @@ internal static class DataContract
     }
 
     /// <summary>
-    /// Whether a schema that is looked up has the same metadata and rules as a version. The version property may be missing on one side.
+    /// Whether a schema that is looked up has the same metadata and rules as a version. The version property may be
+    /// missing on one side.
     /// </summary>
     public static bool IsSame(SchemaVersion schema, SchemaVersion version)
     {
@@ -57,7 +63,8 @@ internal static class DataContract
             return false;
         }
 
-        return AreContractsEqual(WithoutVersion(schema.Metadata), schema.RuleSet, WithoutVersion(version.Metadata), version.RuleSet);
+        return AreContractsEqual(
+            WithoutVersion(schema.Metadata), schema.RuleSet, WithoutVersion(version.Metadata), version.RuleSet);
     }
 
     public static JsonElement WithVersion(JsonElement? metadata, int version)
@@ -68,11 +75,16 @@ internal static class DataContract
     }
 
     /// <summary>Merges rules. A newer rule replaces an older one of the same name.</summary>
-    public static JsonElement? MergeRules(JsonElement? older, JsonElement? newer) => MergeObjects(older, newer, (old, added) =>
-    {
-        var names = added.OfType<JsonObject>().Select(GetRuleName).ToHashSet();
-        return [.. old.Where(rule => rule is not JsonObject jsonObject || !names.Contains(GetRuleName(jsonObject))), .. added];
-    });
+    public static JsonElement? MergeRules(JsonElement? older, JsonElement? newer) =>
+        MergeObjects(older, newer, (old, added) =>
+        {
+            var names = added.OfType<JsonObject>().Select(GetRuleName).ToHashSet();
+            return
+            [
+                .. old.Where(rule => rule is not JsonObject jsonObject || !names.Contains(GetRuleName(jsonObject))),
+                .. added,
+            ];
+        });
 
     /// <param name="names">The names of the rules to remove.</param>
     public static JsonElement? WithoutRules(JsonElement? rules, IReadOnlyCollection<string> names)
@@ -111,8 +123,11 @@ internal static class DataContract
     private static JsonElement? MergeMetadata(JsonElement? older, JsonElement? newer) =>
         MergeObjects(older, newer, (old, added) => [.. old.Concat(added).DistinctBy(node => node?.ToString())]);
 
-    /// <summary>Merges two objects: nested objects member by member, and lists with <paramref name="mergeLists"/>.</summary>
-    private static JsonElement? MergeObjects(JsonElement? older, JsonElement? newer, Func<JsonArray, JsonArray, IEnumerable<JsonNode?>> mergeLists)
+    /// <summary>
+    /// Merges two objects: nested objects member by member, and lists with <paramref name="mergeLists"/>.
+    /// </summary>
+    private static JsonElement? MergeObjects(
+        JsonElement? older, JsonElement? newer, Func<JsonArray, JsonArray, IEnumerable<JsonNode?>> mergeLists)
     {
         if (AsObjectOrNull(older) is not { } old || AsObjectOrNull(newer) is not { } added)
         {
@@ -157,15 +172,19 @@ internal static class DataContract
         return ToElement(copy);
     }
 
-    private static bool AreContractsEqual(JsonElement? metadata, JsonElement? rules, JsonElement? otherMetadata, JsonElement? otherRules) =>
-        (AsObjectOrNull(metadata), AsObjectOrNull(rules), AsObjectOrNull(otherMetadata), AsObjectOrNull(otherRules)) is (null, null, null, null)
+    private static bool AreContractsEqual(
+        JsonElement? metadata, JsonElement? rules, JsonElement? otherMetadata, JsonElement? otherRules) =>
+        (AsObjectOrNull(metadata), AsObjectOrNull(rules), AsObjectOrNull(otherMetadata), AsObjectOrNull(otherRules))
+            is (null, null, null, null)
             || SchemaGuid.Of(metadata, rules) == SchemaGuid.Of(otherMetadata, otherRules);
 
     private static string? GetRuleName(JsonObject rule) => rule["name"]?.ToString();
 
-    private static JsonElement? AsObjectOrNull(JsonElement? element) => element is { ValueKind: JsonValueKind.Object } ? element : null;
+    private static JsonElement? AsObjectOrNull(JsonElement? element) =>
+        element is { ValueKind: JsonValueKind.Object } ? element : null;
 
     private static JsonObject ToObject(JsonElement element) => element.Deserialize(RegistryJson.Relaxed.JsonObject)!;
 
-    private static JsonElement ToElement(JsonObject value) => JsonSerializer.SerializeToElement(value, RegistryJson.Relaxed.JsonObject);
+    private static JsonElement ToElement(JsonObject value) =>
+        JsonSerializer.SerializeToElement(value, RegistryJson.Relaxed.JsonObject);
 }

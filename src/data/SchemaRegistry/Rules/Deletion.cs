@@ -5,7 +5,8 @@ internal static class Deletion
 {
     /// <returns>The version's number.</returns>
     /// <exception cref="Http.RejectedException">
-    /// The version is missing, was not soft-deleted first, or is referenced; or the subject's mode forbids the deletion.
+    /// The version is missing, was not soft-deleted first, or is referenced; or the subject's mode forbids the
+    /// deletion.
     /// </exception>
     public static WriteDecision<int> DeleteVersion(RegistryState state, string subject, int number, bool permanent)
     {
@@ -33,15 +34,16 @@ internal static class Deletion
     }
 
     /// <param name="earlierAttempt">
-    /// The versions from an earlier attempt of the same request. Another registry's write interrupted that attempt, and some of
-    /// them are already deleted.
+    /// The versions from an earlier attempt of the same request. Another registry's write interrupted that attempt, and
+    /// some of them are already deleted.
     /// </param>
     /// <returns>The numbers of the versions that were deleted.</returns>
     /// <inheritdoc cref="DeleteVersion" path="/exception"/>
     public static WriteDecision<IReadOnlyList<int>> DeleteSubject(
         RegistryState state, string subject, bool permanent, IReadOnlyList<int>? earlierAttempt = null)
     {
-        List<SchemaVersion> versions = [.. permanent ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)];
+        List<SchemaVersion> versions =
+            [.. permanent ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject)];
         if (versions.Count == 0 && earlierAttempt is not null)
         {
             // The other registry has deleted the rest.
@@ -76,8 +78,12 @@ internal static class Deletion
     }
 
     /// <exception cref="Http.RejectedException">Other schemas refer to the version.</exception>
-    /// <remarks>A soft-deleted referrer blocks a permanent deletion: records may still need it, and so the schemas that it references.</remarks>
-    public static void RequireNoReferrers(RegistryState state, SchemaVersion version, bool permanent, string? except = null)
+    /// <remarks>
+    /// A soft-deleted referrer blocks a permanent deletion: records may still need it, and so the schemas that it
+    /// references.
+    /// </remarks>
+    public static void RequireNoReferrers(
+        RegistryState state, SchemaVersion version, bool permanent, string? except = null)
     {
         var referrers = state.ReferrersOf(version).Where(referrer => referrer.Subject != except);
         if (referrers.Any(referrer => permanent || !referrer.Deleted))
@@ -90,20 +96,22 @@ internal static class Deletion
         new(RecordKey.Of(version.Key), RegistryState.ToBytes(version with { Deleted = true }));
 
     /// <summary>
-    /// The records that delete versions permanently. The highest ids are written first, or compaction would free the ids of deleted schemas,
-    /// which records may still carry.
+    /// The records that delete versions permanently. The highest ids are written first, or compaction would free the
+    /// ids of deleted schemas, which records may still carry.
     /// </summary>
-    public static List<KeyValuePair<RecordKey, byte[]?>> CreatePermanentDeleteRecords(RegistryState state, IEnumerable<SchemaVersion> versions) =>
+    public static List<KeyValuePair<RecordKey, byte[]?>> CreatePermanentDeleteRecords(
+        RegistryState state, IEnumerable<SchemaVersion> versions) =>
         [
             new(RecordKey.UsedIds, state.SerializeValue(RecordKey.UsedIds)),
             .. versions.Select(version => new KeyValuePair<RecordKey, byte[]?>(RecordKey.Of(version.Key), null))
         ];
 
     /// <summary>
-    /// The tombstones for the settings of a deleted subject. They are written before the versions: if another registry writes in between, the
-    /// deletion is retried, and must still find the versions.
+    /// The tombstones for the settings of a deleted subject. They are written before the versions: if another registry
+    /// writes in between, the deletion is retried, and must still find the versions.
     /// </summary>
-    private static IEnumerable<KeyValuePair<RecordKey, byte[]?>> CreateSettingTombstones(RegistryState state, string subject)
+    private static IEnumerable<KeyValuePair<RecordKey, byte[]?>> CreateSettingTombstones(
+        RegistryState state, string subject)
     {
         if (state.Configs.ContainsKey(subject))
         {

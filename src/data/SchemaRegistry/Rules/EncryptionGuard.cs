@@ -3,17 +3,20 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Refuses a registration that would let a producer write plaintext where its subject's rules encrypt.</summary>
+/// <summary>
+/// Refuses a registration that would let a producer write plaintext where its subject's rules encrypt.
+/// </summary>
 /// <remarks>
-/// Producers register the schema of their type, which has neither rules nor tags. A request with a <c>ruleSet</c> or an id of its own comes from
-/// an administrator, and is not checked.
+/// Producers register the schema of their type, which has neither rules nor tags. A request with a <c>ruleSet</c> or an
+/// id of its own comes from an administrator, and is not checked.
 /// </remarks>
 internal static class EncryptionGuard
 {
     /// <param name="request">As the client sent it.</param>
     /// <param name="version">The version that the registration finds or adds.</param>
     /// <exception cref="Http.RejectedException">The version encrypts less than the newest one.</exception>
-    public static SchemaVersion RequireEncryptionKept(SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version)
+    public static SchemaVersion RequireEncryptionKept(
+        SchemaReader reader, RegistryState state, SchemaRequest request, SchemaVersion version)
     {
         var isFromAdministrator = request.RuleSet is not null || request.Id >= 0;
         if (isFromAdministrator)

@@ -7,8 +7,9 @@ namespace Milena.SchemaRegistry.Rules;
 
 /// <summary>Tags in the text of a schema, under <c>confluent:tags</c> of a record or a field.</summary>
 /// <remarks>
-/// Paths are those of Confluent's registry: <c>com.example.User.name</c> for a field in Avro, <c>object.address.object.street</c> in JSON Schema,
-/// where <c>object.definitions.Address.object</c> leads to a definition. In Protobuf, tags are options of its own, which are not read.
+/// Paths are those of Confluent's registry: <c>com.example.User.name</c> for a field in Avro,
+/// <c>object.address.object.street</c> in JSON Schema, where <c>object.definitions.Address.object</c> leads to a
+/// definition. In Protobuf, tags are options of its own, which are not read.
 /// </remarks>
 internal static class InlineTags
 {
@@ -40,7 +41,8 @@ internal static class InlineTags
 
     /// <returns>The text with other tags.</returns>
     /// <exception cref="Http.RejectedException">A path leads nowhere, or the format is Protobuf.</exception>
-    public static string Change(SchemaFormat format, string text, IReadOnlyList<EntityTags>? added, IReadOnlyList<EntityTags>? removed)
+    public static string Change(
+        SchemaFormat format, string text, IReadOnlyList<EntityTags>? added, IReadOnlyList<EntityTags>? removed)
     {
         if ((added, removed) is (null or [], null or []))
         {
@@ -70,12 +72,15 @@ internal static class InlineTags
         {
             if (change is not { SchemaEntity.EntityPath: not null, Tags: not null })
             {
-                throw RegistryErrors.Malformed("tags come with a schemaEntity that has an entityPath and an entityType");
+                throw RegistryErrors.Malformed(
+                    "tags come with a schemaEntity that has an entityPath and an entityType");
             }
 
             var path = change.SchemaEntity.EntityPath.TrimStart('.');
-            var entity = entities.Find(candidate => candidate.Type == change.SchemaEntity.EntityType && candidate.Path == path)
-                ?? throw RegistryErrors.InvalidSchema($"The schema has nothing at the path '{change.SchemaEntity.EntityPath}' to tag");
+            var entity = entities.Find(
+                candidate => candidate.Type == change.SchemaEntity.EntityType && candidate.Path == path)
+                ?? throw RegistryErrors.InvalidSchema(
+                    $"The schema has nothing at the path '{change.SchemaEntity.EntityPath}' to tag");
             List<string> tags = [.. update(ReadTags(entity.Node))];
             entity.Node.Remove(TagsMember);
             if (tags.Count > 0)
@@ -91,7 +96,8 @@ internal static class InlineTags
     private static IEnumerable<Entity> FindEntities(SchemaFormat format, JsonNode? root) =>
         format == SchemaFormat.Avro ? FindAvroEntities(root, null) : FindJsonSchemaEntities(root, "", isField: false);
 
-    private static List<string> ReadTags(JsonObject node) => node[TagsMember] is JsonArray tags ? [.. tags.Select(tag => tag?.ToString() ?? "")] : [];
+    private static List<string> ReadTags(JsonObject node) =>
+        node[TagsMember] is JsonArray tags ? [.. tags.Select(tag => tag?.ToString() ?? "")] : [];
 
     private static IEnumerable<Entity> FindAvroEntities(JsonNode? type, string? enclosingNamespace)
     {
@@ -107,7 +113,8 @@ internal static class InlineTags
 
         if (node["fields"] is not JsonArray fields)
         {
-            return new[] { "type", "items", "values" }.SelectMany(part => FindAvroEntities(node[part], enclosingNamespace));
+            return new[] { "type", "items", "values" }.SelectMany(
+                part => FindAvroEntities(node[part], enclosingNamespace));
         }
 
         var (recordNamespace, fullName) = ResolveAvroName(node, enclosingNamespace);

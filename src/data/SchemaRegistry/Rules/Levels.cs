@@ -45,7 +45,11 @@ internal static class Levels
     public static SubjectConfig GetEffectiveConfig(RegistryState state, string? subject)
     {
         List<SubjectConfig> levels =
-            [.. SubjectName.LevelsOf(subject ?? "").Select(level => state.Configs.GetValueOrDefault(level)).OfType<SubjectConfig>()];
+            [
+                .. SubjectName.LevelsOf(subject ?? "")
+                    .Select(level => state.Configs.GetValueOrDefault(level))
+                    .OfType<SubjectConfig>(),
+            ];
         return new SubjectConfig(Subject: null)
         {
             Alias = state.Configs.GetValueOrDefault(subject ?? "")?.Alias,

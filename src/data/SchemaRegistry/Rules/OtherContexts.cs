@@ -2,7 +2,10 @@ using Milena.Http;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Looks for a subject without a context in the other contexts too, in the order of their names, as Confluent's registry does.</summary>
+/// <summary>
+/// Looks for a subject without a context in the other contexts too, in the order of their names, as Confluent's
+/// registry does.
+/// </summary>
 internal static class OtherContexts
 {
     /// <summary>The subjects of this name in other contexts; none if the subject names a context.</summary>
@@ -35,7 +38,8 @@ internal static class OtherContexts
                 {
                     return find(other);
                 }
-                catch (RejectedException error) when (IsNotFound(error) || error.ErrorCode == RegistryErrors.InvalidSchemaCode)
+                catch (RejectedException error)
+                    when (IsNotFound(error) || error.ErrorCode == RegistryErrors.InvalidSchemaCode)
                 {
                     // The references of a schema may be missing in that context. The next one may have it.
                 }
@@ -45,7 +49,9 @@ internal static class OtherContexts
         }
     }
 
-    /// <summary>The id in the first context where a subject of this name has it; otherwise in the subject's own context.</summary>
+    /// <summary>
+    /// The id in the first context where a subject of this name has it; otherwise in the subject's own context.
+    /// </summary>
     public static ContextId ResolveId(RegistryState state, string subject, int id)
     {
         var owner = FindSubjectsWithSameName(state, subject).Prepend(subject)

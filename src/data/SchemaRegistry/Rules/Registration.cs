@@ -6,22 +6,27 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Finds schemas under their subjects, and adds new versions. Decides only; <see cref="RegistryLog"/> writes.</summary>
+/// <summary>
+/// Finds schemas under their subjects, and adds new versions. Decides only; <see cref="RegistryLog"/> writes.
+/// </summary>
 /// <param name="newId">The id of a new schema, given the one after the highest; null to take that one.</param>
 internal sealed class Registration(SchemaReader reader, Compatibility compatibility, Func<int, int>? newId = null)
 {
     private const int MaxCachedSchemaChars = 64 << 10;
 
     /// <summary>
-    /// For each state and subject, the last registration that only repeated a version. Producers send the same request at each start, and on the
-    /// same state it has the same response, so its schema need not be parsed.
+    /// For each state and subject, the last registration that only repeated a version. Producers send the same request
+    /// at each start, and on the same state it has the same response, so its schema need not be parsed.
     /// </summary>
     private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<string, Repetition>> _repeatedRegistrations = [];
 
     /// <param name="force">Registers a schema although it is incompatible.</param>
     /// <returns>The version that the schema has, or gets.</returns>
-    /// <exception cref="Http.RejectedException">The schema is invalid or incompatible, or the subject's mode forbids it.</exception>
-    public WriteDecision<SchemaVersion> Register(RegistryState state, string subject, SchemaRequest request, bool normalize, bool force = false)
+    /// <exception cref="Http.RejectedException">
+    /// The schema is invalid or incompatible, or the subject's mode forbids it.
+    /// </exception>
+    public WriteDecision<SchemaVersion> Register(
+        RegistryState state, string subject, SchemaRequest request, bool normalize, bool force = false)
     {
         var originalRequest = request;
         // Lists are compared by reference, and many clients send an empty one.
@@ -79,7 +84,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             SchemaReader.RequireLiveReferences(state, subject, request.References);
             if (request.Version > 0 && request.Version != newVersion)
             {
-                throw RegistryErrors.InvalidSchema($"The subject's next version is {newVersion}, and the request says {request.Version}");
+                throw RegistryErrors.InvalidSchema(
+                    $"The subject's next version is {newVersion}, and the request says {request.Version}");
             }
 
             if (!force)
@@ -92,7 +98,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         schema = schema with { Version = number, Id = ChooseSchemaId(state, schema, request.Id) };
         if (schema is { Id: < 0 } or { Version: < 0 })
         {
-            throw RegistryErrors.NotPermitted($"Subject {subject} gets no further version: the highest id or version number is taken.");
+            throw RegistryErrors.NotPermitted(
+                $"Subject {subject} gets no further version: the highest id or version number is taken.");
         }
 
         EncryptionGuard.RequireEncryptionKept(reader, state, originalRequest, schema);
@@ -140,7 +147,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
     /// <summary>The version of the subject that has this schema.</summary>
     /// <exception cref="Http.RejectedException">The subject has none, or the schema is invalid.</exception>
-    public SchemaVersion GetVersionBySchema(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
+    public SchemaVersion GetVersionBySchema(
+        RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
     {
         var versions = withDeleted ? state.VersionsOf(subject).Values : state.LiveVersionsOf(subject);
         if (!versions.Any())
@@ -150,7 +158,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
         RequireText(request);
         normalize |= Levels.GetEffectiveConfig(state, subject).Normalize == true;
-        return LookUpSchema(state, subject, request, normalize, withDeleted) ?? throw RegistryErrors.SchemaNotInSubject(subject);
+        return LookUpSchema(state, subject, request, normalize, withDeleted)
+            ?? throw RegistryErrors.SchemaNotInSubject(subject);
     }
 
     private static void ValidateRequest(string subject, SchemaRequest request)
@@ -193,7 +202,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
         records.Add(new(RecordKey.Of(schema.Key), RegistryState.ToBytes(schema)));
 
-        // Remove soft-deleted versions with the same schema, which the new one replaces, unless other schemas reference them.
+        // Remove soft-deleted versions with the same schema, which the new one replaces, unless other schemas reference
+        // them.
         foreach (var old in versions.Values)
         {
             var isSuperseded = old.Deleted && old.Id == schema.Id && old.Version < schema.Version;
@@ -208,7 +218,10 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
     private static bool AcceptsId(SchemaRequest request, int id) => request.Id is null or < 0 || request.Id == id;
 
-    /// <summary>The existing version that a registration would only repeat. If the request gives an id or a version, it must match.</summary>
+    /// <summary>
+    /// The existing version that a registration would only repeat. If the request gives an id or a version, it must
+    /// match.
+    /// </summary>
     private SchemaVersion? FindRegistered(RegistryState state, string subject, SchemaRequest request, bool normalize)
     {
         if (string.IsNullOrWhiteSpace(request.Schema)
@@ -233,8 +246,11 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return isMatch ? version : null;
     }
 
-    /// <summary>Looks a schema up as it was sent, and then with the metadata and rules that a registration would add.</summary>
-    private SchemaVersion? LookUpSchema(RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
+    /// <summary>
+    /// Looks a schema up as it was sent, and then with the metadata and rules that a registration would add.
+    /// </summary>
+    private SchemaVersion? LookUpSchema(
+        RegistryState state, string subject, SchemaRequest request, bool normalize, bool withDeleted)
     {
         var parsed = SchemaReader.Parse(state, subject, request.SchemaType, request.Schema!, request.References);
         var schema = CreateCandidateVersion(state, subject, parsed, request, normalize);
@@ -244,11 +260,20 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         }
 
         var completed = DataContract.Complete(
-            request, Levels.GetEffectiveConfig(state, subject), state.LiveVersionsOf(subject).LastOrDefault(), newVersion: null);
-        return FindMatchingVersion(state, schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet }, parsed, normalize, withDeleted);
+            request,
+            Levels.GetEffectiveConfig(state, subject),
+            state.LiveVersionsOf(subject).LastOrDefault(),
+            newVersion: null);
+        return FindMatchingVersion(
+            state,
+            schema with { Metadata = completed.Metadata, RuleSet = completed.RuleSet },
+            parsed,
+            normalize,
+            withDeleted);
     }
 
-    private static SchemaVersion CreateCandidateVersion(RegistryState state, string subject, ParsedSchema parsed, SchemaRequest request, bool normalize)
+    private static SchemaVersion CreateCandidateVersion(
+        RegistryState state, string subject, ParsedSchema parsed, SchemaRequest request, bool normalize)
     {
         IReadOnlyList<SchemaReference>? references = null;
         if (request.References is { Count: > 0 })
@@ -296,21 +321,26 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     {
         if (string.IsNullOrWhiteSpace(request.Schema))
         {
-            throw RegistryErrors.InvalidSchema("The field 'schema' is missing or empty. Put the schema's text there, as a JSON string.");
+            throw RegistryErrors.InvalidSchema(
+                "The field 'schema' is missing or empty. Put the schema's text there, as a JSON string.");
         }
 
         return request.Schema;
     }
 
     /// <summary>
-    /// An import keeps the text that was sent, because the guid is a hash of it and records may carry that guid. If the id already has this schema
-    /// in another spelling, that spelling stays: one id has one text.
+    /// An import keeps the text that was sent, because the guid is a hash of it and records may carry that guid. If the
+    /// id already has this schema in another spelling, that spelling stays: one id has one text.
     /// </summary>
-    /// <remarks>A Protobuf descriptor in Base64 and a byte order mark are not kept, because clients could not parse them.</remarks>
-    private string ChooseImportedText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaRequest request, bool normalize)
+    /// <remarks>
+    /// A Protobuf descriptor in Base64 and a byte order mark are not kept, because clients could not parse them.
+    /// </remarks>
+    private string ChooseImportedText(
+        RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaRequest request, bool normalize)
     {
         var id = new ContextId(SubjectName.ContextOf(schema.Subject), request.Id!.Value);
-        if (state.ById.GetValueOrDefault(id) is [var other, ..] && HasEquivalentText(state, schema, parsed, other, normalize))
+        if (state.ById.GetValueOrDefault(id) is [var other, ..]
+            && HasEquivalentText(state, schema, parsed, other, normalize))
         {
             return other.Schema;
         }
@@ -323,9 +353,12 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return request.Schema!.TrimStart('\uFEFF');
     }
 
-    private SchemaVersion? FindMatchingVersion(RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool normalize, bool withDeleted)
+    private SchemaVersion? FindMatchingVersion(
+        RegistryState state, SchemaVersion schema, ParsedSchema parsed, bool normalize, bool withDeleted)
     {
-        var versions = state.VersionsOf(schema.Subject).Values.Where(version => withDeleted || !version.Deleted).Reverse().ToList();
+        var versions = state.VersionsOf(schema.Subject).Values.Where(version => withDeleted || !version.Deleted)
+            .Reverse()
+            .ToList();
         if (state.Ids.TryGetValue(SchemaFingerprint.Of(schema), out var id)
             && versions.Find(version => version.Id == id) is { } exactMatch)
         {
@@ -341,14 +374,17 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         return match;
 
         SchemaVersion? FindByText(bool normalized) => versions.Find(
-            version => version.Type == schema.Type && DataContract.IsSame(schema, version) && HasEquivalentText(state, schema, parsed, version, normalized));
+            version => version.Type == schema.Type
+                && DataContract.IsSame(schema, version)
+                && HasEquivalentText(state, schema, parsed, version, normalized));
     }
 
     /// <summary>
-    /// Whether a version has the same schema in another spelling. Other registries may order properties differently, imported schemas are not
-    /// normalized, and serializers send a schema with its references inlined.
+    /// Whether a version has the same schema in another spelling. Other registries may order properties differently,
+    /// imported schemas are not normalized, and serializers send a schema with its references inlined.
     /// </summary>
-    private bool HasEquivalentText(RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaVersion version, bool normalized)
+    private bool HasEquivalentText(
+        RegistryState state, SchemaVersion schema, ParsedSchema parsed, SchemaVersion version, bool normalized)
     {
         if (state.ReferencesOf(schema).SequenceEqual(state.ReferencesOf(version)))
         {
@@ -361,14 +397,16 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
             return stored?.CanonicalText == parsed.CanonicalText;
         }
 
-        return schema.References is null && reader.TryRead(state, version)?.TextAs(SchemaReader.Resolved) == parsed.TextAs(SchemaReader.Resolved);
+        return schema.References is null
+            && reader.TryRead(state, version)?.TextAs(SchemaReader.Resolved) == parsed.TextAs(SchemaReader.Resolved);
     }
 
     private static void RequireModeAllowsRegistration(string subject, string mode, bool hasId)
     {
         if (mode is Levels.ReadOnly or Levels.ReadOnlyOverride)
         {
-            throw RegistryErrors.NotPermitted($"The subject '{subject}' takes no schemas in the mode {mode}. Set the mode READWRITE first.");
+            throw RegistryErrors.NotPermitted(
+                $"The subject '{subject}' takes no schemas in the mode {mode}. Set the mode READWRITE first.");
         }
 
         if (hasId && !Levels.IsImportMode(mode))
@@ -401,7 +439,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         if (state.ById.GetValueOrDefault(new ContextId(context, requestedId.Value)) is [var other, ..]
             && SchemaFingerprint.Of(other) != SchemaFingerprint.Of(schema))
         {
-            throw RegistryErrors.NotPermitted($"The id {requestedId} belongs to another schema. Import this one with a free id.");
+            throw RegistryErrors.NotPermitted(
+                $"The id {requestedId} belongs to another schema. Import this one with a free id.");
         }
 
         return requestedId.Value;

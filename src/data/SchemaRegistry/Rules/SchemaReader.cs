@@ -12,34 +12,47 @@ internal sealed class SchemaReader
 
     private readonly ConditionalWeakTable<SchemaVersion, ParsedSchema> _parsed = [];
 
-    /// <exception cref="Http.RejectedException">The text is not a valid schema of its type, or a reference cannot be resolved.</exception>
+    /// <exception cref="Http.RejectedException">
+    /// The text is not a valid schema of its type, or a reference cannot be resolved.
+    /// </exception>
     public static ParsedSchema Parse(
-        RegistryState state, string subject, string? type, string text, IReadOnlyList<SchemaReference>? references, bool isRegistered = false)
+        RegistryState state,
+        string subject,
+        string? type,
+        string text,
+        IReadOnlyList<SchemaReference>? references,
+        bool isRegistered = false)
     {
         var format = SchemaTypes.Find(type)
-            ?? throw RegistryErrors.InvalidSchema($"'{type}' is no schemaType. Give one of {string.Join(", ", SchemaTypes.All)}.");
+            ?? throw RegistryErrors.InvalidSchema(
+                $"'{type}' is no schemaType. Give one of {string.Join(", ", SchemaTypes.All)}.");
         try
         {
             // A registered schema must stay readable: brokers validate records with it.
             using var reservation = isRegistered ? null : Http.RequestMemory.ReserveForSchema(text);
-            return ParsedSchema.Parse(format, text, ResolveReferences(state, subject, references, [], depth: 0), isRegistered);
+            return ParsedSchema.Parse(
+                format, text, ResolveReferences(state, subject, references, [], depth: 0), isRegistered);
         }
         catch (InvalidSchemaException e)
         {
-            throw RegistryErrors.InvalidSchema($"The text is no valid {type ?? SchemaTypes.Avro} schema: {e.Message}", e);
+            throw RegistryErrors.InvalidSchema(
+                $"The text is no valid {type ?? SchemaTypes.Avro} schema: {e.Message}", e);
         }
         catch (NotSupportedException e)
         {
-            throw RegistryErrors.InvalidSchema($"This {type ?? SchemaTypes.Avro} schema is not supported: {e.Message}", e);
+            throw RegistryErrors.InvalidSchema(
+                $"This {type ?? SchemaTypes.Avro} schema is not supported: {e.Message}", e);
         }
     }
 
     /// <exception cref="Http.RejectedException">
     /// A reference points to a deleted version. Only schemas that are already registered may do that.
     /// </exception>
-    public static void RequireLiveReferences(RegistryState state, string subject, IReadOnlyList<SchemaReference>? references)
+    public static void RequireLiveReferences(
+        RegistryState state, string subject, IReadOnlyList<SchemaReference>? references)
     {
-        if (references?.FirstOrDefault(reference => GetReferencedVersion(state, subject, reference).Deleted) is { } deleted)
+        if (references?.FirstOrDefault(reference => GetReferencedVersion(state, subject, reference).Deleted)
+            is { } deleted)
         {
             throw CreateMissingReferenceError(deleted);
         }
@@ -47,7 +60,13 @@ internal sealed class SchemaReader
 
     public ParsedSchema Read(RegistryState state, SchemaVersion version) =>
         _parsed.GetValue(version, schemaVersion =>
-            Parse(state, schemaVersion.Subject, schemaVersion.SchemaType, schemaVersion.Schema, schemaVersion.References, isRegistered: true));
+            Parse(
+                state,
+                schemaVersion.Subject,
+                schemaVersion.SchemaType,
+                schemaVersion.Schema,
+                schemaVersion.References,
+                isRegistered: true));
 
     /// <returns>Null where a version cannot be read, such as one whose references are gone.</returns>
     public ParsedSchema? TryRead(RegistryState state, SchemaVersion version)
@@ -63,8 +82,8 @@ internal sealed class SchemaReader
     }
 
     /// <summary>
-    /// The version with its text in another form: <c>resolved</c> inlines the references of an Avro schema, <c>serialized</c>
-    /// gives a Protobuf descriptor.
+    /// The version with its text in another form: <c>resolved</c> inlines the references of an Avro schema,
+    /// <c>serialized</c> gives a Protobuf descriptor.
     /// </summary>
     /// <param name="format">Null or any other value for the text as it is.</param>
     public SchemaVersion ReadAs(RegistryState state, SchemaVersion version, string? format)

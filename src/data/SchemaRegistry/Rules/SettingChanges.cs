@@ -31,7 +31,8 @@ internal static class SettingChanges
     /// <exception cref="Http.RejectedException">A value is invalid, or the mode forbids the change.</exception>
     public static WriteDecision<SubjectConfig> SetConfig(RegistryState state, string? subject, JsonElement request)
     {
-        var config = ApplyConfigRequest(state.Configs.GetValueOrDefault(subject ?? "") ?? new SubjectConfig(subject), request);
+        var config = ApplyConfigRequest(
+            state.Configs.GetValueOrDefault(subject ?? "") ?? new SubjectConfig(subject), request);
         if (config.CompatibilityLevel is { } level && !Levels.Compatibilities.Contains(level))
         {
             throw RegistryErrors.InvalidCompatibility(level);
@@ -47,7 +48,8 @@ internal static class SettingChanges
         ContractShape.ValidateRules(config.DefaultRuleSet);
         ContractShape.ValidateRules(config.OverrideRuleSet);
         Levels.RequireWritable(state, subject);
-        return new WriteDecision<SubjectConfig>(config, [new(new RecordKey(RecordKey.Config, subject), RegistryState.ToBytes(config))]);
+        return new WriteDecision<SubjectConfig>(
+            config, [new(new RecordKey(RecordKey.Config, subject), RegistryState.ToBytes(config))]);
     }
 
     /// <summary>The settings under the names that requests use.</summary>
@@ -100,7 +102,8 @@ internal static class SettingChanges
             throw RegistryErrors.InvalidMode("FORWARD is a mode of the whole registry. Set it without a subject.");
         }
 
-        var modeRecord = new KeyValuePair<RecordKey, byte[]?>(new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
+        var modeRecord = new KeyValuePair<RecordKey, byte[]?>(
+            new RecordKey(RecordKey.Mode, subject), RegistryState.ToBytes(new SubjectMode(subject, mode)));
         var startsImport = mode == Levels.Import && Levels.GetEffectiveMode(state, subject) != Levels.Import;
         if (startsImport && !force)
         {
@@ -135,7 +138,8 @@ internal static class SettingChanges
             deletedLevels.AddRange(innerLevels.Order(StringComparer.Ordinal));
         }
 
-        // Delete the level's own mode last: another registry's write may interrupt the deletion, and the retry must still find it.
+        // Delete the level's own mode last: another registry's write may interrupt the deletion, and the retry must
+        // still find it.
         if (state.Modes.ContainsKey(level))
         {
             deletedLevels.Add(level);
@@ -186,14 +190,22 @@ internal static class SettingChanges
         }
     }
 
-    /// <summary>Permanently deletes soft-deleted schemas, so that imported ones can take their ids. Refuses if there are live schemas.</summary>
-    private static List<KeyValuePair<RecordKey, byte[]?>> PurgeSoftDeletedForImport(RegistryState state, string? subject)
+    /// <summary>
+    /// Permanently deletes soft-deleted schemas, so that imported ones can take their ids. Refuses if there are live
+    /// schemas.
+    /// </summary>
+    private static List<KeyValuePair<RecordKey, byte[]?>> PurgeSoftDeletedForImport(
+        RegistryState state, string? subject)
     {
         List<SchemaVersion> versions =
-            [.. state.Subjects.Where(pair => subject is null || SubjectName.IsWithin(pair.Key, subject)).SelectMany(pair => pair.Value.Values)];
+            [
+                .. state.Subjects.Where(pair => subject is null || SubjectName.IsWithin(pair.Key, subject))
+                    .SelectMany(pair => pair.Value.Values),
+            ];
         if (versions.Exists(version => !version.Deleted))
         {
-            throw RegistryErrors.NotPermitted("IMPORT begins with no subjects, and there are some. Delete them, or add force=true.");
+            throw RegistryErrors.NotPermitted(
+                "IMPORT begins with no subjects, and there are some. Delete them, or add force=true.");
         }
 
         versions.ForEach(version => Deletion.RequireNoReferrers(state, version, permanent: true));

@@ -25,7 +25,8 @@ internal static class TopLevelFields
                 .Except(reserved)
                 .Select(name => $"The field name {name} is reserved in the previous version, and must stay so"),
             .. reserved.Where(fields.Contains).Select(name => $"The field {name} has a reserved name"),
-            .. fields.Where(name => name.StartsWith(ReservedPrefix, StringComparison.Ordinal)).Select(name => $"The field {name} begins with {ReservedPrefix}"),
+            .. fields.Where(name => name.StartsWith(ReservedPrefix, StringComparison.Ordinal))
+                .Select(name => $"The field {name} begins with {ReservedPrefix}"),
         ];
     }
 
@@ -40,13 +41,15 @@ internal static class TopLevelFields
     {
         if (schema.Format == SchemaFormat.Protobuf)
         {
-            var descriptor = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(schema.TextAs("serialized")));
+            var descriptor = FileDescriptorProto.Parser.ParseFrom(
+                Convert.FromBase64String(schema.TextAs("serialized")));
             return descriptor.MessageType.Take(1)
                 .SelectMany(message => message.Field)
                 .Select(field => field.Name);
         }
 
-        using var document = JsonDocument.Parse(schema.CanonicalText, new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
+        using var document = JsonDocument.Parse(
+            schema.CanonicalText, new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth * 2 });
         var root = document.RootElement;
         if (root.ValueKind != JsonValueKind.Object)
         {

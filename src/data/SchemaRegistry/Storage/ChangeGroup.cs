@@ -2,22 +2,28 @@ using System.Threading.Channels;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>A group commit: changes that share one lookup of the topic's end offset, and one write. No I/O; not thread-safe.</summary>
+/// <summary>
+/// A group commit: changes that share one lookup of the topic's end offset, and one write. No I/O; not thread-safe.
+/// </summary>
 /// <remarks>
-/// Each change is decided on the state that the changes before it will leave. So its response, even a rejection, is valid
-/// only if all their records take effect (see <see cref="TopicReplay"/>). Otherwise the change stays in the group, and is
-/// decided again.
+/// Each change is decided on the state that the changes before it will leave. So its response, even a rejection, is
+/// valid only if all their records take effect (see <see cref="TopicReplay"/>). Otherwise the change stays in the
+/// group, and is decided again.
 /// </remarks>
 internal sealed class ChangeGroup
 {
     private const int MaxChanges = 256;
 
-    /// <summary>An upper bound for what a record has besides its value and its subject: the rest of its key, and its header.</summary>
+    /// <summary>
+    /// An upper bound for what a record has besides its value and its subject: the rest of its key, and its header.
+    /// </summary>
     private const int RecordOverheadBytes = 256;
 
     private readonly List<PendingChange> _changes = [];
 
-    /// <summary>The changes that wait for the write, each with the number of records that must take effect before its response.</summary>
+    /// <summary>
+    /// The changes that wait for the write, each with the number of records that must take effect before its response.
+    /// </summary>
     private readonly List<(PendingChange Change, int RequiredRecords, bool Writes)> _decided = [];
 
     public bool IsEmpty => _changes.TrueForAll(change => change.Done.IsCompleted);
@@ -25,7 +31,10 @@ internal sealed class ChangeGroup
     /// <summary>How many changes have records in the write.</summary>
     public int Writers => _decided.Count(entry => entry.Writes);
 
-    /// <summary>Begins a round. The state for it must be read after this call, or a change could miss what was acknowledged before it came.</summary>
+    /// <summary>
+    /// Begins a round. The state for it must be read after this call, or a change could miss what was acknowledged
+    /// before it came.
+    /// </summary>
     public void BeginRound(ChannelReader<PendingChange> queue)
     {
         _decided.Clear();
@@ -37,7 +46,9 @@ internal sealed class ChangeGroup
     }
 
     /// <summary>Decides the changes in their order, and serves those before the first that has records.</summary>
-    /// <param name="maxBytes">What the records of several changes may have together; null while there is no topic to write to.</param>
+    /// <param name="maxBytes">
+    /// What the records of several changes may have together; null while there is no topic to write to.
+    /// </param>
     /// <returns>The records to write.</returns>
     public List<KeyValuePair<RecordKey, byte[]?>> Decide(RegistryState state, int? maxBytes)
     {

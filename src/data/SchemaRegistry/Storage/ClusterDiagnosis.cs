@@ -2,7 +2,10 @@ using Milena.Client;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Finds out why a cluster leaves requests without a response. Without it, clients would wait for a time-out that explains nothing.</summary>
+/// <summary>
+/// Finds out why a cluster leaves requests without a response. Without it, clients would wait for a time-out that
+/// explains nothing.
+/// </summary>
 internal static class ClusterDiagnosis
 {
     /// <summary>How long work may take before the cluster is checked.</summary>
@@ -17,7 +20,10 @@ internal static class ClusterDiagnosis
     /// <summary>Cancels slow work early if the state of the cluster explains the delay.</summary>
     /// <exception cref="TimeoutException">The message is that explanation.</exception>
     public static async Task<T> RunWithDiagnosisAsync<T>(
-        MilenaClient client, RegistryOptions options, Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
+        MilenaClient client,
+        RegistryOptions options,
+        Func<CancellationToken, Task<T>> work,
+        CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var working = work(ending.Token);
@@ -25,7 +31,9 @@ internal static class ClusterDiagnosis
         var failedChecks = 0;
         while (failedChecks < MaxFailedChecks && !cancellation.IsCancellationRequested)
         {
-            await ((Task)working).WaitAsync(CheckInterval, options.Time, ending.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)working)
+                .WaitAsync(CheckInterval, options.Time, ending.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (working.IsCompleted)
             {
                 return await working;
@@ -47,13 +55,16 @@ internal static class ClusterDiagnosis
     }
 
     /// <returns>A sentence; null where nothing is wrong.</returns>
-    private static async Task<string?> FindClusterProblemAsync(MilenaClient client, string topic, TimeProvider time, CancellationToken cancellation)
+    private static async Task<string?> FindClusterProblemAsync(
+        MilenaClient client, string topic, TimeProvider time, CancellationToken cancellation)
     {
         var hasLeader = true;
         var brokerResponds = IsAnsweredInTimeAsync(
             ending => client.Admin.DescribeClusterAsync(cancellation: ending), time, cancellation);
-        var controllerResponds = IsAnsweredInTimeAsync(ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation);
-        await Task.WhenAll(brokerResponds, controllerResponds, IsAnsweredInTimeAsync(CheckLeadersAsync, time, cancellation));
+        var controllerResponds = IsAnsweredInTimeAsync(
+            ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation);
+        await Task.WhenAll(
+            brokerResponds, controllerResponds, IsAnsweredInTimeAsync(CheckLeadersAsync, time, cancellation));
         if (!await brokerResponds)
         {
             return "No broker of the cluster responds.";
@@ -74,7 +85,8 @@ internal static class ClusterDiagnosis
     }
 
     /// <summary>Whether the cluster responds in time. An error counts as a response.</summary>
-    private static async Task<bool> IsAnsweredInTimeAsync(Func<CancellationToken, Task> request, TimeProvider time, CancellationToken cancellation)
+    private static async Task<bool> IsAnsweredInTimeAsync(
+        Func<CancellationToken, Task> request, TimeProvider time, CancellationToken cancellation)
     {
         using var deadline = new Deadline(RequestTimeout, time, cancellation);
         try

@@ -1,7 +1,11 @@
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>A request for a change, from its arrival until its response. The request and the registry's writer share it.</summary>
-/// <param name="decide">Gives the records to write. It is never called after <see cref="Withdraw"/>, because it reads the HTTP request.</param>
+/// <summary>
+/// A request for a change, from its arrival until its response. The request and the registry's writer share it.
+/// </summary>
+/// <param name="decide">
+/// Gives the records to write. It is never called after <see cref="Withdraw"/>, because it reads the HTTP request.
+/// </param>
 internal sealed class PendingChange(Func<RegistryState, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>>> decide)
 {
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -9,7 +13,9 @@ internal sealed class PendingChange(Func<RegistryState, IReadOnlyList<KeyValuePa
     private Exception? _error;
     private bool _isSent;
 
-    /// <summary>Whether the change must be decided on a written state, because each decision of it builds on its earlier ones.</summary>
+    /// <summary>
+    /// Whether the change must be decided on a written state, because each decision of it builds on its earlier ones.
+    /// </summary>
     public bool NeedsWrittenState { get; init; }
 
     public Task Done => _done.Task;

@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>The key of a record in <c>_schemas</c>, as Confluent's registry writes it: compaction compares the bytes.</summary>
+/// <summary>
+/// The key of a record in <c>_schemas</c>, as Confluent's registry writes it: compaction compares the bytes.
+/// </summary>
 /// <remarks>
 /// <code>
 /// {"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}
@@ -30,14 +32,19 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
 
     public static RecordKey Of(SubjectVersion version) => new(Schema, version.Subject, version.Version);
 
-    /// <summary>The key of a level's settings or mode. The default context is empty in a state, and null in a key.</summary>
+    /// <summary>
+    /// The key of a level's settings or mode. The default context is empty in a state, and null in a key.
+    /// </summary>
     public static RecordKey ForLevel(string keyType, string level) => new(keyType, level.Length == 0 ? null : level);
 
     public byte[] ToBytes() => KeyType switch
     {
-        Schema => JsonSerializer.SerializeToUtf8Bytes(new SchemaKeyJson(KeyType, Subject!, Version!.Value, Magic: 1), RegistryJson.Relaxed.SchemaKeyJson),
-        Noop => JsonSerializer.SerializeToUtf8Bytes(new NoopKeyJson(KeyType, Magic: 0), RegistryJson.Relaxed.NoopKeyJson),
-        _ => JsonSerializer.SerializeToUtf8Bytes(new SubjectKeyJson(KeyType, Subject, Magic: 0), RegistryJson.Relaxed.SubjectKeyJson),
+        Schema => JsonSerializer.SerializeToUtf8Bytes(
+            new SchemaKeyJson(KeyType, Subject!, Version!.Value, Magic: 1), RegistryJson.Relaxed.SchemaKeyJson),
+        Noop => JsonSerializer.SerializeToUtf8Bytes(
+            new NoopKeyJson(KeyType, Magic: 0), RegistryJson.Relaxed.NoopKeyJson),
+        _ => JsonSerializer.SerializeToUtf8Bytes(
+            new SubjectKeyJson(KeyType, Subject, Magic: 0), RegistryJson.Relaxed.SubjectKeyJson),
     };
 
     /// <returns>Null if the bytes are not a registry key.</returns>
@@ -60,11 +67,15 @@ internal sealed record RecordKey(string KeyType, string? Subject = null, int? Ve
     }
 }
 
-internal sealed record SchemaKeyJson([property: JsonPropertyName("keytype")] string KeyType, string Subject, int Version, int Magic);
+internal sealed record SchemaKeyJson(
+    [property: JsonPropertyName("keytype")] string KeyType, string Subject, int Version, int Magic);
 
 internal sealed record SubjectKeyJson(
-    [property: JsonPropertyName("keytype")] string KeyType, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Subject, int Magic);
+    [property: JsonPropertyName("keytype")] string KeyType,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Subject,
+    int Magic);
 
 internal sealed record NoopKeyJson([property: JsonPropertyName("keytype")] string KeyType, int Magic);
 
-internal sealed record AnyKeyJson([property: JsonPropertyName("keytype")] string? KeyType, string? Subject, int? Version);
+internal sealed record AnyKeyJson(
+    [property: JsonPropertyName("keytype")] string? KeyType, string? Subject, int? Version);

@@ -11,9 +11,9 @@ internal readonly record struct WriteDecision<T>(T Result, IReadOnlyList<KeyValu
 
 /// <summary>The registry's contents on its topic: reads them, and changes them. Safe for several threads.</summary>
 /// <remarks>
-/// A write is acknowledged when this registry has read it back. Other registries may run on the same topic: see <see cref="TopicReplay"/>.
-/// While the cluster does not respond, reads are served from memory, and writes fail. When the topic is deleted, its contents are written to
-/// the one that takes its place.
+/// A write is acknowledged when this registry has read it back. Other registries may run on the same topic: see
+/// <see cref="TopicReplay"/>. While the cluster does not respond, reads are served from memory, and writes fail. When
+/// the topic is deleted, its contents are written to the one that takes its place.
 /// </remarks>
 internal sealed partial class RegistryLog : IAsyncDisposable
 {
@@ -34,7 +34,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private readonly SharedCall<RegistryState?> _sharedNewestRead;
 
     /// <summary>Bounded by the number of open requests, because each waits for its change.</summary>
-    private readonly Channel<PendingChange> _changes = Channel.CreateUnbounded<PendingChange>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<PendingChange> _changes = Channel.CreateUnbounded<PendingChange>(
+        new UnboundedChannelOptions { SingleReader = true });
 
     /// <summary>A field, so that its changes outlive a failure of the loop that writes them.</summary>
     private readonly ChangeGroup _group = new();
@@ -63,12 +64,15 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     public RegistryOptions Options => _options;
 
-    /// <summary>The state as far as this registry has read. Sufficient for facts that never change, such as the schema of an id.</summary>
+    /// <summary>
+    /// The state as far as this registry has read. Sufficient for facts that never change, such as the schema of an id.
+    /// </summary>
     public RegistryState State => _source.State;
 
     /// <summary>Starts reading the topic. Earlier calls wait until then.</summary>
     /// <param name="createTopic">
-    /// Whether a missing topic is created now. Otherwise the first write creates it, in this registry or in another one.
+    /// Whether a missing topic is created now. Otherwise the first write creates it, in this registry or in another
+    /// one.
     /// </param>
     public void Open(MilenaClient client, bool createTopic)
     {
@@ -76,7 +80,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         _createsTopic = createTopic;
         var loop = SupervisedLoop.Restarts((error, pause) => LoopFailed(Logger, error, _options.Topic, pause));
         _running = Task.WhenAll(
-            loop.Start(WatchTopicAsync, _stopping.Token), loop.On(ServiceThreads.Scheduler).Start(WriteChangesAsync, _stopping.Token));
+            loop.Start(WatchTopicAsync, _stopping.Token),
+            loop.On(ServiceThreads.Scheduler).Start(WriteChangesAsync, _stopping.Token));
     }
 
     /// <summary>Waits until the registry is open.</summary>
@@ -95,9 +100,13 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <summary>A state with all changes that any registry has acknowledged before this call.</summary>
-    /// <param name="neverFromMemory">Whether to fail if the cluster does not respond, instead of returning the last known state.</param>
+    /// <param name="neverFromMemory">
+    /// Whether to fail if the cluster does not respond, instead of returning the last known state.
+    /// </param>
     /// <exception cref="ClientException">The topic was never read, because no registry can use it.</exception>
-    /// <exception cref="TimeoutException">The cluster does not respond, and has not done so since the start.</exception>
+    /// <exception cref="TimeoutException">
+    /// The cluster does not respond, and has not done so since the start.
+    /// </exception>
     public async ValueTask<RegistryState> ReadAsync(CancellationToken cancellation, bool neverFromMemory = false)
     {
         await _startup.WaitAsync(_options, cancellation);
@@ -130,19 +139,26 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    /// <summary>As <see cref="ReadAsync"/>, but null if the cluster does not respond. Concurrent callers share one task.</summary>
+    /// <summary>
+    /// As <see cref="ReadAsync"/>, but null if the cluster does not respond. Concurrent callers share one task.
+    /// </summary>
     public Task<RegistryState?> TryReadNewestAsync() => _sharedNewestRead.JoinAsync();
 
     /// <summary>
-    /// Decides on the newest state and writes the resulting records. Decides again if another registry has written in the meantime.
+    /// Decides on the newest state and writes the resulting records. Decides again if another registry has written in
+    /// the meantime.
     /// </summary>
     /// <param name="decide">
-    /// May be called several times, on the writer's thread. If it throws on the final state, that ends the call, and nothing is written.
+    /// May be called several times, on the writer's thread. If it throws on the final state, that ends the call, and
+    /// nothing is written.
     /// </param>
     /// <param name="needsWrittenState">See <see cref="PendingChange.NeedsWrittenState"/>.</param>
     /// <exception cref="ClientException">The cluster refused the records.</exception>
-    /// <exception cref="TimeoutException">The cluster did not respond in time. The message says whether the change may still take place.</exception>
-    public async Task<T> WriteAsync<T>(Func<RegistryState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
+    /// <exception cref="TimeoutException">
+    /// The cluster did not respond in time. The message says whether the change may still take place.
+    /// </exception>
+    public async Task<T> WriteAsync<T>(
+        Func<RegistryState, WriteDecision<T>> decide, CancellationToken cancellation, bool needsWrittenState = false)
     {
         await _startup.WaitAsync(_options, cancellation);
         using var deadline = new Deadline(_options.WriteTimeout, _options.Time, cancellation, _stopping.Token);
@@ -163,7 +179,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             return result;
         }
         catch (Exception e)
-            when (e is OperationCanceledException or TimeoutException or ClientException { Code: ErrorCode.RequestTimedOut }
+            when (e is OperationCanceledException or TimeoutException
+                or ClientException { Code: ErrorCode.RequestTimedOut }
                 && !cancellation.IsCancellationRequested)
         {
             var reason = e.Message;
@@ -244,7 +261,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             using var deadline = new Deadline(_options.WriteTimeout, _options.Time, _stopping.Token);
             try
             {
-                var hasWon = await ClusterDiagnosis.RunWithDiagnosisAsync(_client!, _options, WriteGroupAsync, deadline.Token);
+                var hasWon =
+                    await ClusterDiagnosis.RunWithDiagnosisAsync(_client!, _options, WriteGroupAsync, deadline.Token);
                 lostRaces = hasWon ? 0 : lostRaces + 1;
             }
             catch (Exception e)
@@ -286,7 +304,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             _group.Respond(effectiveRecords);
             return effectiveRecords == records.Count;
         }
-        catch (ClientException e) when (e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge && _group.Writers == 1)
+        catch (ClientException e)
+            when (e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge && _group.Writers == 1)
         {
             throw RegistryErrors.SchemaTooLarge(await FindMaxBytesAsync(cancellation), e);
         }
@@ -325,8 +344,12 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads to the end, and writes back the contents of a deleted topic. The caller must hold <see cref="_writeLock"/>.</summary>
-    private async Task<RegistryState> CatchUpAndRestoreAsync(SchemasTopicFollower reader, CancellationToken cancellation)
+    /// <summary>
+    /// Reads to the end, and writes back the contents of a deleted topic. The caller must hold
+    /// <see cref="_writeLock"/>.
+    /// </summary>
+    private async Task<RegistryState> CatchUpAndRestoreAsync(
+        SchemasTopicFollower reader, CancellationToken cancellation)
     {
         while (true)
         {
@@ -383,9 +406,11 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             SchemasTopicFollower? newReader = null;
             if (topicId is { } id)
             {
-                await SchemasTopic.RequireUsableAsync(_client!, _options.Topic, isReplaced: reader is not null, cancellation);
+                await SchemasTopic.RequireUsableAsync(
+                    _client!, _options.Topic, isReplaced: reader is not null, cancellation);
                 var maxBytes = await FindMaxBytesAsync(cancellation);
-                newReader = new SchemasTopicFollower(_client!, id, maxBytes, _options, Logger, RequestUnsettledKeyRewrite);
+                newReader = new SchemasTopicFollower(
+                    _client!, id, maxBytes, _options, Logger, RequestUnsettledKeyRewrite);
             }
 
             var lostState = knownState.IsEmpty ? null : knownState;
@@ -408,9 +433,12 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    private static bool IsReaderCurrent(SchemasTopicFollower? reader, Guid? topicId) => topicId == reader?.TopicId && reader?.Ended.IsCompleted != true;
+    private static bool IsReaderCurrent(SchemasTopicFollower? reader, Guid? topicId) =>
+        topicId == reader?.TopicId && reader?.Ended.IsCompleted != true;
 
-    /// <summary>Opens the registry and then keeps checking its topic: periodically, and at once after a read got no response.</summary>
+    /// <summary>
+    /// Opens the registry and then keeps checking its topic: periodically, and at once after a read got no response.
+    /// </summary>
     private async Task WatchTopicAsync()
     {
         var backoff = MinRetryBackoff;
@@ -437,7 +465,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
 
     private async Task<bool> TryCatchUpAsync(bool createTopic, TimeSpan pause)
     {
-        // Use a short timeout while the cluster is silent: this request may hang on a dead connection when new ones would succeed.
+        // Use a short timeout while the cluster is silent: this request may hang on a dead connection when new ones
+        // would succeed.
         var timeout = _isClusterUnresponsive ? ReadTimeout : _options.WriteTimeout;
         using var deadline = new Deadline(timeout, _options.Time, _stopping.Token);
         try
@@ -478,7 +507,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                 if (e is OperationCanceledException)
                 {
                     reason = new TimeoutException(
-                        $"The topic {_options.Topic} could not be read within {_options.WriteTimeout.TotalSeconds} s.", e);
+                        $"The topic {_options.Topic} could not be read within {_options.WriteTimeout.TotalSeconds} s.",
+                        e);
                 }
 
                 NotOpen(Logger, _options.Topic, reason.Message, pause);
@@ -489,7 +519,10 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         }
     }
 
-    /// <summary>Asks for a round, which corrects the unsettled keys. The registry that lost the race does this too, unless it has stopped.</summary>
+    /// <summary>
+    /// Asks for a round, which corrects the unsettled keys. The registry that lost the race does this too, unless it
+    /// has stopped.
+    /// </summary>
     private void RequestUnsettledKeyRewrite() => _changes.Writer.TryWrite(new PendingChange(_ => []));
 
     /// <param name="Reader">Null while there is no topic.</param>
@@ -501,18 +534,24 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         public RegistryState State => Lost ?? Reader?.State ?? EmptyState;
     }
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "The schema registry has failed to use the topic {Topic}, and goes on in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "The schema registry has failed to use the topic {Topic}, and goes on in {Pause}")]
     private static partial void LoopFailed(ILogger log, Exception error, string topic, TimeSpan pause);
 
     [LoggerMessage(
-        Level = LogLevel.Information, Message = "The schema registry has read the topic {Topic}: {Subjects} subjects, up to offset {Offset}")]
+        Level = LogLevel.Information,
+        Message = "The schema registry has read the topic {Topic}: {Subjects} subjects, up to offset {Offset}")]
     private static partial void Loaded(ILogger log, string topic, int subjects, long offset);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The schema registry cannot use the topic {Topic} yet: {Reason} It tries again in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The schema registry cannot use the topic {Topic} yet: {Reason} It tries again in {Pause}")]
     private static partial void NotOpen(ILogger log, string topic, string reason, TimeSpan pause);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "The topic {Topic} was deleted. The schema registry writes back what it knows, {Subjects} subjects")]
+        Level = LogLevel.Warning,
+        Message = "The topic {Topic} was deleted. The schema registry writes back what it knows, {Subjects} subjects")]
     private static partial void Replaced(ILogger log, string topic, int subjects);
 
     [LoggerMessage(
@@ -526,6 +565,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private static partial void ReadsAgain(ILogger log, string topic);
 
     [LoggerMessage(
-        Level = LogLevel.Warning, Message = "The schema registry serves reads from memory until the topic {Topic} can be read again: {Reason}")]
+        Level = LogLevel.Warning,
+        Message = "The schema registry serves reads from memory until the topic {Topic} can be read again: {Reason}")]
     private static partial void ReadsFromMemory(ILogger log, string topic, string reason);
 }

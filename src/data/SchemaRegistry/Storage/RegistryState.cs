@@ -7,11 +7,13 @@ using Milena.Schemas;
 namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>
-/// Everything that the registry knows at one offset of its topic. Immutable, so that a request sees one state from beginning to end.
+/// Everything that the registry knows at one offset of its topic. Immutable, so that a request sees one state from
+/// beginning to end.
 /// </summary>
 internal sealed record RegistryState
 {
-    private static readonly ImmutableSortedDictionary<int, SchemaVersion> NoVersions = ImmutableSortedDictionary<int, SchemaVersion>.Empty;
+    private static readonly ImmutableSortedDictionary<int, SchemaVersion> NoVersions =
+        ImmutableSortedDictionary<int, SchemaVersion>.Empty;
 
     /// <summary>Stands for the newest version of a subject.</summary>
     public const int LatestVersion = -1;
@@ -27,40 +29,53 @@ internal sealed record RegistryState
         ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>>.Empty;
 
     /// <summary>The id of each schema.</summary>
-    public ImmutableDictionary<SchemaFingerprint, int> Ids { get; init; } = ImmutableDictionary<SchemaFingerprint, int>.Empty;
+    public ImmutableDictionary<SchemaFingerprint, int> Ids { get; init; } =
+        ImmutableDictionary<SchemaFingerprint, int>.Empty;
 
     public ImmutableDictionary<string, int> HighestIds { get; init; } = ImmutableDictionary<string, int>.Empty;
 
-    /// <summary>Keyed by subject, by context (<c>:.context:</c>), or by the empty string for the default context.</summary>
-    public ImmutableDictionary<string, SubjectConfig> Configs { get; init; } = ImmutableDictionary<string, SubjectConfig>.Empty;
+    /// <summary>
+    /// Keyed by subject, by context (<c>:.context:</c>), or by the empty string for the default context.
+    /// </summary>
+    public ImmutableDictionary<string, SubjectConfig> Configs { get; init; } =
+        ImmutableDictionary<string, SubjectConfig>.Empty;
 
     /// <summary>As <see cref="Configs"/>.</summary>
-    public ImmutableDictionary<string, SubjectMode> Modes { get; init; } = ImmutableDictionary<string, SubjectMode>.Empty;
+    public ImmutableDictionary<string, SubjectMode> Modes { get; init; } =
+        ImmutableDictionary<string, SubjectMode>.Empty;
 
     /// <summary>Only the state of the keys' topic has any, and it has nothing else.</summary>
     public KeyState Keys { get; init; } = KeyState.Empty;
 
     /// <summary>Whether there is nothing that a topic would have to keep.</summary>
-    public bool IsEmpty => Subjects.IsEmpty && HighestIds.IsEmpty && Configs.IsEmpty && Modes.IsEmpty && Keys.Keks.IsEmpty;
+    public bool IsEmpty =>
+        Subjects.IsEmpty && HighestIds.IsEmpty && Configs.IsEmpty && Modes.IsEmpty && Keys.Keks.IsEmpty;
 
-    public ImmutableSortedDictionary<int, SchemaVersion> VersionsOf(string subject) => Subjects.GetValueOrDefault(subject, NoVersions);
+    public ImmutableSortedDictionary<int, SchemaVersion> VersionsOf(string subject) =>
+        Subjects.GetValueOrDefault(subject, NoVersions);
 
-    public IEnumerable<SchemaVersion> LiveVersionsOf(string subject) => VersionsOf(subject).Values.Where(version => !version.Deleted);
+    public IEnumerable<SchemaVersion> LiveVersionsOf(string subject) =>
+        VersionsOf(subject).Values.Where(version => !version.Deleted);
 
     /// <summary>The versions that reference the given one, including deleted ones.</summary>
     public IEnumerable<SchemaVersion> ReferrersOf(SchemaVersion version) =>
         Subjects.Values.SelectMany(versions => versions.Values)
-            .Where(other => ReferencesOf(other).Any(reference => reference.Subject == version.Subject && reference.Version == version.Version));
+            .Where(
+                other => ReferencesOf(other)
+                    .Any(reference => reference.Subject == version.Subject && reference.Version == version.Version));
 
     /// <summary>A version's references, with fully qualified subjects, and numbers in place of "latest".</summary>
     public IEnumerable<SchemaReference> ReferencesOf(SchemaVersion version) =>
         (version.References ?? [])
             .Select(reference =>
-                PinReferenceVersion(version.Subject, reference) with { Subject = SubjectName.ResolveRelativeTo(version.Subject, reference.Subject) });
+                PinReferenceVersion(version.Subject, reference) with
+                {
+                    Subject = SubjectName.ResolveRelativeTo(version.Subject, reference.Subject),
+                });
 
     /// <summary>
-    /// Replaces "latest" in a reference by the current version number. Otherwise the meaning of a schema would change later, and
-    /// references could form a cycle.
+    /// Replaces "latest" in a reference by the current version number. Otherwise the meaning of a schema would change
+    /// later, and references could form a cycle.
     /// </summary>
     /// <param name="subject">The subject of the referencing schema.</param>
     public SchemaReference PinReferenceVersion(string subject, SchemaReference reference)
@@ -75,7 +90,8 @@ internal sealed record RegistryState
     }
 
     /// <summary>The context and id of a schema. The default context is preferred.</summary>
-    public ContextId? FindId(Guid guid) => FindId(guid, SubjectName.DefaultContext) ?? FindIds(guid).Cast<ContextId?>().FirstOrDefault();
+    public ContextId? FindId(Guid guid) =>
+        FindId(guid, SubjectName.DefaultContext) ?? FindIds(guid).Cast<ContextId?>().FirstOrDefault();
 
     /// <summary>The id of a schema in each context that has it.</summary>
     public IEnumerable<ContextId> FindIds(Guid guid) =>
@@ -97,7 +113,9 @@ internal sealed record RegistryState
         return default;
     }
 
-    /// <summary>The subject that requests for a name are about: the setting <c>alias</c> may name another one.</summary>
+    /// <summary>
+    /// The subject that requests for a name are about: the setting <c>alias</c> may name another one.
+    /// </summary>
     public string ResolveAlias(string subject)
     {
         if (Configs.TryGetValue(subject, out var config) && config.Alias is { Length: > 0 } alias)
@@ -120,11 +138,14 @@ internal sealed record RegistryState
         _ => null,
     };
 
-    public static byte[] ToBytes(SchemaVersion version) => JsonSerializer.SerializeToUtf8Bytes(version, RegistryJson.Relaxed.SchemaVersion);
+    public static byte[] ToBytes(SchemaVersion version) =>
+        JsonSerializer.SerializeToUtf8Bytes(version, RegistryJson.Relaxed.SchemaVersion);
 
-    public static byte[] ToBytes(SubjectConfig config) => JsonSerializer.SerializeToUtf8Bytes(config, RegistryJson.Relaxed.SubjectConfig);
+    public static byte[] ToBytes(SubjectConfig config) =>
+        JsonSerializer.SerializeToUtf8Bytes(config, RegistryJson.Relaxed.SubjectConfig);
 
-    public static byte[] ToBytes(SubjectMode mode) => JsonSerializer.SerializeToUtf8Bytes(mode, RegistryJson.Relaxed.SubjectMode);
+    public static byte[] ToBytes(SubjectMode mode) =>
+        JsonSerializer.SerializeToUtf8Bytes(mode, RegistryJson.Relaxed.SubjectMode);
 
     public static byte[] ToBytes(UsedIds ids) => JsonSerializer.SerializeToUtf8Bytes(ids, RegistryJson.Relaxed.UsedIds);
 
@@ -138,8 +159,10 @@ internal sealed record RegistryState
             this with { Configs = ApplySettingRecord(Configs, key, value, RegistryJson.Relaxed.SubjectConfig) },
         RecordKey.Mode =>
             this with { Modes = ApplySettingRecord(Modes, key, value, RegistryJson.Relaxed.SubjectMode) },
-        RecordKey.DeleteSubject when value is not null => SoftDeleteVersions(DeserializeValue(value, RegistryJson.Relaxed.DeletedSubject)),
-        RecordKey.Noop when value is { Length: > 0 } => RaiseHighestIds(DeserializeValue(value, RegistryJson.Relaxed.UsedIds)),
+        RecordKey.DeleteSubject when value is not null =>
+            SoftDeleteVersions(DeserializeValue(value, RegistryJson.Relaxed.DeletedSubject)),
+        RecordKey.Noop when value is { Length: > 0 } =>
+            RaiseHighestIds(DeserializeValue(value, RegistryJson.Relaxed.UsedIds)),
         RecordKey.Kek or RecordKey.Dek => this with { Keys = Keys.ApplyRecord(key, value) },
         _ => this,
     };

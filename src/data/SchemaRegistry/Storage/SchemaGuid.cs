@@ -6,7 +6,9 @@ using System.Text.Json;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>The GUID of a schema, which is the same in every registry: the MD5 hash of all that gives a schema an id of its own.</summary>
+/// <summary>
+/// The GUID of a schema, which is the same in every registry: the MD5 hash of all that gives a schema an id of its own.
+/// </summary>
 /// <remarks>
 /// The input of the hash, with strings in UTF-8 and without separators:
 /// <code>
@@ -21,7 +23,9 @@ namespace Milena.SchemaRegistry.Storage;
 internal sealed class SchemaGuid : IDisposable
 {
     [SuppressMessage(
-        "Security", "CA5351:Do Not Use Broken Cryptographic Algorithms", Justification = "Records carry the hashes of Confluent's registry.")]
+        "Security",
+        "CA5351:Do Not Use Broken Cryptographic Algorithms",
+        Justification = "Records carry the hashes of Confluent's registry.")]
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
 
     public static Guid Of(SchemaVersion version)
@@ -49,7 +53,9 @@ internal sealed class SchemaGuid : IDisposable
 
     public void Dispose() => _hash.Dispose();
 
-    /// <param name="separateRules">Whether to hash a byte 0 before the rules, which marks their start even if there is no metadata.</param>
+    /// <param name="separateRules">
+    /// Whether to hash a byte 0 before the rules, which marks their start even if there is no metadata.
+    /// </param>
     private Guid FinishHash(JsonElement? metadata, JsonElement? rules, bool separateRules)
     {
         if (metadata is { ValueKind: JsonValueKind.Object } metadataObject)
@@ -121,7 +127,10 @@ internal sealed class SchemaGuid : IDisposable
 
     private void AddSet(JsonElement set)
     {
-        foreach (var text in set.EnumerateArray().Select(value => value.ToString()).Distinct().Order(StringComparer.Ordinal))
+        foreach (var text in set.EnumerateArray()
+            .Select(value => value.ToString())
+            .Distinct()
+            .Order(StringComparer.Ordinal))
         {
             AddString(text);
         }

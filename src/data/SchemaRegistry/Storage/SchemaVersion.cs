@@ -9,7 +9,8 @@ namespace Milena.SchemaRegistry.Storage;
 /// <param name="References">Null for none.</param>
 /// <param name="Schema">The schema's canonical text.</param>
 /// <param name="Deleted">
-/// Whether the version is soft-deleted. It is still found by its id, but by its subject only if a client asks for deleted versions.
+/// Whether the version is soft-deleted. It is still found by its id, but by its subject only if a client asks for
+/// deleted versions.
 /// </param>
 internal sealed record SchemaVersion(
     string Subject,
@@ -26,7 +27,9 @@ internal sealed record SchemaVersion(
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Other { get; set; }
 
-    /// <summary>The text as registered, if <see cref="Schema"/> has another format. The GUID is a hash of this text.</summary>
+    /// <summary>
+    /// The text as registered, if <see cref="Schema"/> has another format. The GUID is a hash of this text.
+    /// </summary>
     [JsonIgnore]
     public string? RegisteredText { get; init; }
 
@@ -39,9 +42,15 @@ internal sealed record SchemaVersion(
 
 internal readonly record struct SubjectVersion(string Subject, int Version);
 
-/// <summary>The configuration of a subject, a context or the whole registry. A null is inherited from the next wider level.</summary>
+/// <summary>
+/// The configuration of a subject, a context or the whole registry. A null is inherited from the next wider level.
+/// </summary>
 internal sealed record SubjectConfig(
-    string? Subject, string? CompatibilityLevel = null, bool? Normalize = null, string? CompatibilityGroup = null, string? CompatibilityPolicy = null)
+    string? Subject,
+    string? CompatibilityLevel = null,
+    bool? Normalize = null,
+    string? CompatibilityGroup = null,
+    string? CompatibilityPolicy = null)
 {
     /// <summary>Requests for this subject go to another one.</summary>
     public string? Alias { get; init; }
@@ -65,12 +74,16 @@ internal sealed record SubjectConfig(
 
     /// <summary>Whether registration adds default or override metadata or rules to a schema.</summary>
     [JsonIgnore]
-    public bool CompletesSchemas => (DefaultMetadata ?? OverrideMetadata ?? DefaultRuleSet ?? OverrideRuleSet) is not null;
+    public bool CompletesSchemas =>
+        (DefaultMetadata ?? OverrideMetadata ?? DefaultRuleSet ?? OverrideRuleSet) is not null;
 }
 
 internal sealed record SubjectMode(string? Subject, [property: JsonRequired] string Mode);
 
-/// <summary>Soft-deletes all versions of a subject up to the given one. Confluent's registry writes this; Milena's marks each version.</summary>
+/// <summary>
+/// Soft-deletes all versions of a subject up to the given one. Confluent's registry writes this; Milena's marks each
+/// version.
+/// </summary>
 internal sealed record DeletedSubject([property: JsonRequired] string Subject, int Version);
 
 /// <summary>The highest id that each context has ever used, so that a deletion frees none.</summary>

@@ -6,15 +6,19 @@ namespace Milena.SchemaRegistry.Storage;
 /// <summary>Finds the topic that holds the registry, or creates it.</summary>
 internal static class SchemasTopic
 {
-    /// <returns>The topic's id, which is empty in clusters that have no such ids; null where there is no topic.</returns>
+    /// <returns>
+    /// The topic's id, which is empty in clusters that have no such ids; null where there is no topic.
+    /// </returns>
     public static async Task<Guid?> FindIdAsync(MilenaClient client, string topic, CancellationToken cancellation) =>
         (await StateTopics.FindAsync(client.Admin, topic, cancellation))?.Id;
 
     /// <param name="isReplaced">Whether the topic replaces a deleted one.</param>
     /// <exception cref="ClientException">No registry can use the topic as it is.</exception>
-    public static async Task RequireUsableAsync(MilenaClient client, string topic, bool isReplaced, CancellationToken cancellation)
+    public static async Task RequireUsableAsync(
+        MilenaClient client, string topic, bool isReplaced, CancellationToken cancellation)
     {
-        var description = await StateTopics.RetryWhileTopicUnknownAsync(() => client.Admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
+        var description = await StateTopics.RetryWhileTopicUnknownAsync(
+            () => client.Admin.DescribeTopicAsync(topic, cancellation: cancellation), cancellation);
         if (description.Partitions.Count != 1)
         {
             throw new ClientException(
@@ -29,7 +33,8 @@ internal static class SchemasTopic
     /// <summary>Creates the topic, unless another registry has done so meanwhile.</summary>
     /// <exception cref="ClientException">The cluster refuses.</exception>
     public static Task CreateAsync(MilenaClient client, RegistryOptions options, CancellationToken cancellation) =>
-        StateTopics.CreateAsync(client.Admin, options.Topic, partitions: 1, replicas: null, options.TopicSettings, cancellation);
+        StateTopics.CreateAsync(
+            client.Admin, options.Topic, partitions: 1, replicas: null, options.TopicSettings, cancellation);
 
     /// <summary>The largest record that the topic takes; null where the cluster does not say.</summary>
     public static async Task<int?> FindMaxBytesAsync(MilenaClient client, string topic, CancellationToken cancellation)

@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Keeps the state that one topic holds, and writes to it. Another topic of the same name needs another reader.</summary>
+/// <summary>
+/// Keeps the state that one topic holds, and writes to it. Another topic of the same name needs another reader.
+/// </summary>
 /// <remarks>Thread-safe, except for <see cref="AppendAsync"/>.</remarks>
 internal sealed partial class SchemasTopicFollower : IAsyncDisposable
 {
@@ -20,9 +22,11 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     /// <param name="topicId">Empty in clusters without topic ids.</param>
     /// <param name="maxBytes">The largest record that the topic takes.</param>
     /// <param name="unsettled">
-    /// Called when compaction would keep a record that lost a write race. The next <see cref="AppendAsync"/> corrects that.
+    /// Called when compaction would keep a record that lost a write race. The next <see cref="AppendAsync"/> corrects
+    /// that.
     /// </param>
-    public SchemasTopicFollower(MilenaClient client, Guid topicId, int maxBytes, RegistryOptions options, ILogger logger, Action unsettled)
+    public SchemasTopicFollower(
+        MilenaClient client, Guid topicId, int maxBytes, RegistryOptions options, ILogger logger, Action unsettled)
     {
         MaxGroupBytes = maxBytes / 4;
         _logger = logger;
@@ -30,11 +34,17 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         _partition = new TopicPartition(options.Topic, 0);
         _replay = new TopicReplay(topicId);
         _producer = client.CreateProducer(
-            new ProducerOptions { Linger = TimeSpan.Zero, MaxRequestBytes = options.MaxRecordBytes, DeliveryTimeout = options.WriteTimeout });
+            new ProducerOptions
+            {
+                Linger = TimeSpan.Zero,
+                MaxRequestBytes = options.MaxRecordBytes,
+                DeliveryTimeout = options.WriteTimeout,
+            });
         var followOptions = new FollowOptions<byte[]>(options.Topic, ApplyRecord)
         {
             Moved = positions => PublishState(positions[_partition]),
-            Failed = (error, _) => CannotRead(logger, error is ClientException ? null : error, _partition, error.Message),
+            Failed = (error, _) =>
+                CannotRead(logger, error is ClientException ? null : error, _partition, error.Message),
             MaxBackoff = options.RetryBackoff,
             IsOrdered = true,
         };
@@ -44,8 +54,8 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     public Guid TopicId => _follower.TopicId;
 
     /// <summary>
-    /// What the records of several changes may have together. It is well below the topic's limit, so that a record that the broker refuses for its
-    /// size is sent without the records of other changes.
+    /// What the records of several changes may have together. It is well below the topic's limit, so that a record that
+    /// the broker refuses for its size is sent without the records of other changes.
     /// </summary>
     public int MaxGroupBytes { get; }
 
@@ -66,10 +76,12 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
 
     /// <summary>Writes records that were decided on a state, and reads them back. One call at a time.</summary>
     /// <returns>
-    /// How many of the records have taken effect, from the first on. Those that follow another registry's write have not.
-    /// Negative if that write came before the corrections of unsettled keys.
+    /// How many of the records have taken effect, from the first on. Those that follow another registry's write have
+    /// not. Negative if that write came before the corrections of unsettled keys.
     /// </returns>
-    /// <exception cref="ClientException">The cluster refuses the records, or there is another topic of this name.</exception>
+    /// <exception cref="ClientException">
+    /// The cluster refuses the records, or there is another topic of this name.
+    /// </exception>
     public async Task<int> AppendAsync(
         RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
     {
@@ -84,7 +96,9 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         }
 
         var positions = await _follower.RunUnlessEndedAsync(
-            ending => Task.WhenAll(batch.Select((record, index) => SendRecordAsync(record.Key, record.Value, state.NextOffset + index, ending))),
+            ending => Task.WhenAll(
+                batch.Select(
+                    (record, index) => SendRecordAsync(record.Key, record.Value, state.NextOffset + index, ending))),
             cancellation);
         await _follower.WaitAsync([new(_partition, positions[^1].Offset + 1)], cancellation);
         var atExpectedOffsets = positions.TakeWhile((position, index) => position.Offset == state.NextOffset + index);
@@ -100,9 +114,11 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         await _producer.DisposeAsync();
     }
 
-    private Task<RecordPosition> SendRecordAsync(RecordKey key, byte[]? value, long expectedOffset, CancellationToken cancellation) =>
+    private Task<RecordPosition> SendRecordAsync(
+        RecordKey key, byte[]? value, long expectedOffset, CancellationToken cancellation) =>
         _producer.SendAsync(
-            _partition.Topic, _replay.GetKeyBytes(key), value, [_replay.CreateExpectedOffsetHeader(expectedOffset)], _partition.Partition, null, cancellation).AsTask();
+            _partition.Topic, _replay.GetKeyBytes(key), value, [_replay.CreateExpectedOffsetHeader(expectedOffset)],
+            _partition.Partition, null, cancellation).AsTask();
 
     private void ApplyRecord(ConsumedRecord<byte[], byte[]> record)
     {
@@ -125,9 +141,13 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The schema registry leaves out the record at offset {Offset} of {Partition}: {Problem}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The schema registry leaves out the record at offset {Offset} of {Partition}: {Problem}")]
     private static partial void LeftOut(ILogger log, TopicPartition partition, long offset, string problem);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The schema registry cannot read {Partition}, and tries again: {Problem}")]
-    private static partial void CannotRead(ILogger log, Exception? unexpected, TopicPartition partition, string problem);
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The schema registry cannot read {Partition}, and tries again: {Problem}")]
+    private static partial void CannotRead(
+        ILogger log, Exception? unexpected, TopicPartition partition, string problem);
 }

@@ -1,6 +1,9 @@
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Lets concurrent callers share a call. Each gets the result of a call that began after it asked, never of one under way.</summary>
+/// <summary>
+/// Lets concurrent callers share a call. Each gets the result of a call that began after it asked, never of one under
+/// way.
+/// </summary>
 internal sealed class SharedCall<T>(Func<Task<T>> call)
 {
     private readonly Lock _lock = new();

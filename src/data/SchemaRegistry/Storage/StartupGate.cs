@@ -7,7 +7,9 @@ internal sealed class StartupGate
 
     public bool IsDone => _result.Task.IsCompletedSuccessfully;
 
-    /// <summary>Waits for the first attempt to read the topic. Later calls get the result of the latest attempt at once.</summary>
+    /// <summary>
+    /// Waits for the first attempt to read the topic. Later calls get the result of the latest attempt at once.
+    /// </summary>
     /// <exception cref="TimeoutException">No attempt has ended in time.</exception>
     public async ValueTask WaitAsync(RegistryOptions options, CancellationToken cancellation)
     {

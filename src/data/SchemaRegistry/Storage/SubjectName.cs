@@ -1,6 +1,9 @@
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Subject names. Plain names are in the context ".", others are written <c>:.context:subject</c>. Each context has its own ids.</summary>
+/// <summary>
+/// Subject names. Plain names are in the context ".", others are written <c>:.context:subject</c>. Each context has its
+/// own ids.
+/// </summary>
 internal static class SubjectName
 {
     public const string DefaultContext = ".";
@@ -17,7 +20,9 @@ internal static class SubjectName
 
     public static string WithoutContext(string subject) => SplitContextAndName(subject).Name;
 
-    /// <summary>Where settings for a subject are looked up: its own, those of its context, and those of all contexts.</summary>
+    /// <summary>
+    /// Where settings for a subject are looked up: its own, those of its context, and those of all contexts.
+    /// </summary>
     /// <param name="subject">Or a context; empty for the default one.</param>
     public static IEnumerable<string> LevelsOf(string subject)
     {
@@ -30,7 +35,9 @@ internal static class SubjectName
     /// <param name="level">A subject, a context, or <see cref="AllContexts"/>.</param>
     public static bool IsWithin(string subject, string level) => LevelsOf(subject).Contains(level);
 
-    /// <summary>Resolves a name that a subject uses for another subject: in the same context, unless the name has its own.</summary>
+    /// <summary>
+    /// Resolves a name that a subject uses for another subject: in the same context, unless the name has its own.
+    /// </summary>
     public static string ResolveRelativeTo(string subject, string other)
     {
         var context = ContextOf(subject);
@@ -65,7 +72,8 @@ internal static class SubjectName
     }
 
     /// <summary>Whether a subject or a context of this name may have settings.</summary>
-    public static bool IsValidLevel(string level) => SplitContextAndName(level).Name is not ("__GLOBAL" or "__EMPTY") && !level.Any(char.IsControl);
+    public static bool IsValidLevel(string level) =>
+        SplitContextAndName(level).Name is not ("__GLOBAL" or "__EMPTY") && !level.Any(char.IsControl);
 
     private static (string Context, string Name) SplitContextAndName(string subject)
     {

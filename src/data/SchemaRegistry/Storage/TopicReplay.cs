@@ -6,27 +6,32 @@ using Milena.Client;
 
 namespace Milena.SchemaRegistry.Storage;
 
-/// <summary>Replays the topic's records into states. Every registry that reads the topic reaches the same states. No I/O.</summary>
+/// <summary>
+/// Replays the topic's records into states. Every registry that reads the topic reaches the same states. No I/O.
+/// </summary>
 /// <remarks>
-/// Several registries may write at once, and brokers have no conditional append. So each record carries the offset that its writer expects
-/// for it. If it got another offset, its writer did not know the record before it, and every reader ignores it: the first of two writers
-/// wins, and the other decides again.
+/// Several registries may write at once, and brokers have no conditional append. So each record carries the offset that
+/// its writer expects for it. If it got another offset, its writer did not know the record before it, and every reader
+/// ignores it: the first of two writers wins, and the other decides again.
 /// <code>
 /// offset   7           8           9
 /// writer   A           B           B
 /// expects  7           7           9
 ///          applied     ignored     applied
 /// </code>
-/// The record's own offset shows this, so compaction does not change the outcome. But compaction keeps the last record of a key, which may be an
-/// ignored one. Such a key is <see cref="Unsettled"/> until a registry has written its true value again. The header also names the topic: in a copy,
-/// whose offsets differ, all records are applied, as are those that Confluent's registry writes.
+/// The record's own offset shows this, so compaction does not change the outcome. But compaction keeps the last record
+/// of a key, which may be an ignored one. Such a key is <see cref="Unsettled"/> until a registry has written its true
+/// value again. The header also names the topic: in a copy, whose offsets differ, all records are applied, as are those
+/// that Confluent's registry writes.
 /// </remarks>
 /// <param name="topicId">The topic that is read.</param>
 internal sealed class TopicReplay(Guid topicId)
 {
     private const string ExpectedOffsetHeader = "milena.offset";
 
-    /// <summary>The bytes of keys that differ from <see cref="RecordKey.ToBytes"/>, as early versions wrote them.</summary>
+    /// <summary>
+    /// The bytes of keys that differ from <see cref="RecordKey.ToBytes"/>, as early versions wrote them.
+    /// </summary>
     private ImmutableDictionary<RecordKey, byte[]> _nonCanonicalKeyBytes = ImmutableDictionary<RecordKey, byte[]>.Empty;
 
     public RegistryState State { get; private set; } = new();
@@ -37,7 +42,8 @@ internal sealed class TopicReplay(Guid topicId)
     /// <summary>The bytes under which the topic has a key.</summary>
     public byte[] GetKeyBytes(RecordKey key) => _nonCanonicalKeyBytes.GetValueOrDefault(key) ?? key.ToBytes();
 
-    public KeyValuePair<string, byte[]?> CreateExpectedOffsetHeader(long offset) => new(ExpectedOffsetHeader, Encoding.ASCII.GetBytes($"{topicId:N}:{offset}"));
+    public KeyValuePair<string, byte[]?> CreateExpectedOffsetHeader(long offset) =>
+        new(ExpectedOffsetHeader, Encoding.ASCII.GetBytes($"{topicId:N}:{offset}"));
 
     /// <returns>Why the record was left out, where that is worth a line in the log; null otherwise.</returns>
     public string? Apply(ConsumedRecord<byte[], byte[]> record)

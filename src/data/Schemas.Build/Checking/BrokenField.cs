@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Build.Checking;
 
-/// <summary>A problem between two versions, with the name of the field that has it. Registries name only a path with numbers.</summary>
+/// <summary>
+/// A problem between two versions, with the name of the field that has it. Registries name only a path with numbers.
+/// </summary>
 /// <param name="Name">With the fields around it, as in <c>address.zip</c>; empty for the schema's root.</param>
 /// <param name="Place">The path in the new schema, as far as the new schema has the field.</param>
 internal sealed record BrokenField(string Name, string Place, Incompatibility Problem)
@@ -57,34 +59,42 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
         return declaration.Success ? declaration.Groups[1].Value : null;
     }
 
-    /// <summary>Follows each problem's path through both schemas, and on into the branch of a union, where a registry's path ends.</summary>
+    /// <summary>
+    /// Follows each problem's path through both schemas, and on into the branch of a union, where a registry's path
+    /// ends.
+    /// </summary>
     /// <param name="visited">The pairs that were compared, so that recursive types end.</param>
-    private static IEnumerable<BrokenField> FindBrokenAvroFields(Side reader, Side writer, string name, ReadingCheck check, HashSet<(AvroType, AvroType)> visited)
+    private static IEnumerable<BrokenField> FindBrokenAvroFields(
+        Side reader, Side writer, string name, ReadingCheck check, HashSet<(AvroType, AvroType)> visited)
     {
         if (!visited.Add((reader.Type, writer.Type)))
         {
             return [];
         }
 
-        return Incompatibility.Read(new AvroResolution(check).FindProblems(reader.Type, writer.Type)).SelectMany(problem =>
-        {
-            var (readerSide, writerSide, fieldName) = FollowPath(reader, writer, name, SchemaLocator.SplitPath(problem.Path ?? ""));
-            if (problem.Type == "MISSING_UNION_BRANCH")
+        return Incompatibility.Read(new AvroResolution(check).FindProblems(reader.Type, writer.Type)).SelectMany(
+            problem =>
             {
-                var branch = readerSide.Type.Parts.ToList()
-                    .FindIndex(part => AvroResolution.Matches(part, writerSide.Type));
-                if (branch >= 0)
+                var (readerSide, writerSide, fieldName) = FollowPath(
+                    reader, writer, name, SchemaLocator.SplitPath(problem.Path ?? ""));
+                if (problem.Type == "MISSING_UNION_BRANCH")
                 {
-                    return FindBrokenAvroFields(readerSide.EnterPart(branch), writerSide, fieldName, check, visited);
+                    var branch = readerSide.Type.Parts.ToList()
+                        .FindIndex(part => AvroResolution.Matches(part, writerSide.Type));
+                    if (branch >= 0)
+                    {
+                        return FindBrokenAvroFields(
+                            readerSide.EnterPart(branch), writerSide, fieldName, check, visited);
+                    }
                 }
-            }
 
-            var newerSide = check.ReaderIsOlder ? writerSide : readerSide;
-            return [new BrokenField(fieldName, newerSide.Path, problem)];
-        });
+                var newerSide = check.ReaderIsOlder ? writerSide : readerSide;
+                return [new BrokenField(fieldName, newerSide.Path, problem)];
+            });
     }
 
-    private static (Side Reader, Side Writer, string Name) FollowPath(Side reader, Side writer, string name, string[] steps)
+    private static (Side Reader, Side Writer, string Name) FollowPath(
+        Side reader, Side writer, string name, string[] steps)
     {
         switch (steps)
         {

@@ -6,7 +6,8 @@ internal static class Fixes
     private const string NewField = "Keep the type, and add a field with another name for the new one.";
 
     /// <returns>The suggested fix, followed by the error with which a registry would reject the schema.</returns>
-    public static string Describe(Incompatibility problem, bool readerIsOlder) => $"{SuggestFix(problem.Type, readerIsOlder)} [{problem.Reason}]";
+    public static string Describe(Incompatibility problem, bool readerIsOlder) =>
+        $"{SuggestFix(problem.Type, readerIsOlder)} [{problem.Reason}]";
 
     private static string SuggestFix(string type, bool readerIsOlder) => type switch
     {
@@ -28,11 +29,14 @@ internal static class Fixes
         "PACKAGE_CHANGED" => "Keep the package. 'option csharp_namespace' changes the namespace in C# alone.",
         "MESSAGE_REMOVED" when readerIsOlder => "Put the new message into another file.",
         "MESSAGE_REMOVED" => "Keep the message under its name.",
-        "REQUIRED_FIELD_ADDED" or "REQUIRED_FIELD_REMOVED" => "Keep the required fields as they are, and make a new field optional.",
+        "REQUIRED_FIELD_ADDED" or "REQUIRED_FIELD_REMOVED" =>
+            "Keep the required fields as they are, and make a new field optional.",
         "ONEOF_FIELD_REMOVED" when readerIsOlder => "Add the field outside of the oneof.",
         "ONEOF_FIELD_REMOVED" => "Keep the field, and mark it with [deprecated = true].",
-        "MULTIPLE_FIELDS_MOVED_TO_ONEOF" or "FIELD_MOVED_TO_EXISTING_ONEOF" => "Leave the fields where they were, and give the oneof new ones.",
-        _ when type.StartsWith("FIELD_", StringComparison.Ordinal) => "Keep the type, and add a field with another number for the new one.",
+        "MULTIPLE_FIELDS_MOVED_TO_ONEOF" or "FIELD_MOVED_TO_EXISTING_ONEOF" =>
+            "Leave the fields where they were, and give the oneof new ones.",
+        _ when type.StartsWith("FIELD_", StringComparison.Ordinal) =>
+            "Keep the type, and add a field with another number for the new one.",
 
         // JSON Schema
         _ when readerIsOlder => SuggestJsonSchemaFix(type).Forward,

@@ -6,7 +6,8 @@ internal sealed record EarlierVersion(string Name, ParsedSchema Schema);
 /// <summary>A level of compatibility, as registries have them: which versions must read the data of which.</summary>
 internal sealed record Level(string Name)
 {
-    private static readonly string[] All = ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
+    private static readonly string[] All =
+        ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 
     public static string Names => string.Join(", ", All);
 
@@ -54,7 +55,8 @@ internal sealed record Level(string Name)
                 }
 
                 var location = field.Name.Length > 0 ? $"Field '{field.Name}'" : "The root";
-                var message = $"{location}: {summary}, as {Name} demands. " + Fixes.Describe(field.Problem, readerIsOlder);
+                var message = $"{location}: {summary}, as {Name} demands. "
+                    + Fixes.Describe(field.Problem, readerIsOlder);
                 log.Error(Finding.Incompatible, file.Path, message, file.FindLineNumber(field.Place));
             }
         }

@@ -2,15 +2,22 @@ using Milena.Schemas.Serdes;
 
 namespace Milena.Schemas.Build.Checking;
 
-/// <summary>Compares files with the versions of their subjects, at each subject's level. It only reads from the registry.</summary>
-/// <remarks>The registry could compare them itself, but only after the files that a schema imports were registered.</remarks>
+/// <summary>
+/// Compares files with the versions of their subjects, at each subject's level. It only reads from the registry.
+/// </summary>
+/// <remarks>
+/// The registry could compare them itself, but only after the files that a schema imports were registered.
+/// </remarks>
 internal static class RegistryCheck
 {
     private const int NoSuchSubject = 40401;
     private const int NoSuchVersion = 40402;
 
     public static async Task RunAsync(
-        string urls, SchemaRegistryOptions? options, IReadOnlyList<(SchemaFile File, string Subject)> files, BuildLog log)
+        string urls,
+        SchemaRegistryOptions? options,
+        IReadOnlyList<(SchemaFile File, string Subject)> files,
+        BuildLog log)
     {
         foreach (var (file, subject) in files)
         {
@@ -21,17 +28,24 @@ internal static class RegistryCheck
             }
             catch (RegistryException e) when (e.ErrorCode == NoSuchSubject)
             {
-                log.Warning(Finding.NothingCompared, file.Path, $"The registry has no subject '{subject}' yet, so nothing there was compared.");
+                log.Warning(
+                    Finding.NothingCompared,
+                    file.Path,
+                    $"The registry has no subject '{subject}' yet, so nothing there was compared.");
             }
             catch (Exception e) when (e is RegistryException or FormatException)
             {
-                log.Error(Finding.RegistryFailed, file.Path, $"{e.Message} To build without the registry, add -p:MilenaSchemaRegistry=");
+                log.Error(
+                    Finding.RegistryFailed,
+                    file.Path,
+                    $"{e.Message} To build without the registry, add -p:MilenaSchemaRegistry=");
                 return;
             }
         }
     }
 
-    private static async Task CompareWithSubjectAsync(SchemaRegistryClient registry, SchemaFile file, string subject, BuildLog log)
+    private static async Task CompareWithSubjectAsync(
+        SchemaRegistryClient registry, SchemaFile file, string subject, BuildLog log)
     {
         var versions = new List<EarlierVersion>();
         var latest = await registry.GetVersionAsync(subject);
@@ -42,7 +56,8 @@ internal static class RegistryCheck
                 continue;
             }
 
-            // A registry accepts a schema that the subject already has, so an old branch still builds. Equal texts may differ in their imports.
+            // A registry accepts a schema that the subject already has, so an old branch still builds. Equal texts may
+            // differ in their imports.
             if (schema.NormalizedText == file.Schema.NormalizedText
                 && file.Schema.FindProblemsReading(schema).Count + schema.FindProblemsReading(file.Schema).Count == 0)
             {
@@ -54,14 +69,16 @@ internal static class RegistryCheck
 
         var config = await registry.GetConfigAsync(subject);
         var level = Level.Parse(config.CompatibilityLevel)
-            ?? throw new RegistryException(0, $"The registry has the unknown level '{config.CompatibilityLevel}' for '{subject}'.");
+            ?? throw new RegistryException(
+                0, $"The registry has the unknown level '{config.CompatibilityLevel}' for '{subject}'.");
         var isLenient = "LENIENT".Equals(config.CompatibilityPolicy, StringComparison.OrdinalIgnoreCase);
         level = level with { IsLenient = isLenient };
         level.Compare(file, versions, log);
     }
 
     /// <returns>Null for a version that was deleted.</returns>
-    private static async Task<ParsedSchema?> FindVersionAsync(SchemaRegistryClient registry, string subject, int version)
+    private static async Task<ParsedSchema?> FindVersionAsync(
+        SchemaRegistryClient registry, string subject, int version)
     {
         try
         {

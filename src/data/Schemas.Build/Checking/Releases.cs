@@ -2,8 +2,13 @@ using System.Globalization;
 
 namespace Milena.Schemas.Build.Checking;
 
-/// <summary>The earlier versions in the repository. <c>Released/1</c>, <c>Released/2</c> and so on each hold a copy of all schemas.</summary>
-/// <remarks>A release has all files, so that a schema is always read with the versions of other files that it was released with.</remarks>
+/// <summary>
+/// The earlier versions in the repository. <c>Released/1</c>, <c>Released/2</c> and so on each hold a copy of all
+/// schemas.
+/// </summary>
+/// <remarks>
+/// A release has all files, so that a schema is always read with the versions of other files that it was released with.
+/// </remarks>
 internal sealed class Releases
 {
     private readonly string _folder;
@@ -23,13 +28,18 @@ internal sealed class Releases
 
         foreach (var release in Directory.GetDirectories(_folder))
         {
-            if (!int.TryParse(Path.GetFileName(release), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+            if (!int.TryParse(
+                Path.GetFileName(release), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
             {
-                log.Error(Finding.WrongSetting, release, "The name of a release's folder is a whole number. Rename the folder, or move it away.");
+                log.Error(
+                    Finding.WrongSetting,
+                    release,
+                    "The name of a release's folder is a whole number. Rename the folder, or move it away.");
                 continue;
             }
 
-            var paths = Directory.EnumerateFiles(release, "*", SearchOption.AllDirectories).Where(path => SchemaFile.DetectFormat(path) is not null);
+            var paths = Directory.EnumerateFiles(release, "*", SearchOption.AllDirectories)
+                .Where(path => SchemaFile.DetectFormat(path) is not null);
             _releases.Add((number, new(() => SchemaFile.ReadAll(release, paths, isReleased: true, log))));
         }
 

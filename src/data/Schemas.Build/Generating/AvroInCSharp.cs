@@ -18,13 +18,18 @@ internal static class AvroInCSharp
     /// <summary>The members that every C# record has.</summary>
     private static readonly string[] BuiltInRecordMembers =
     [
-        "Clone", "Equals", "EqualityContract", "Finalize", "GetHashCode", "GetType", "MemberwiseClone", "PrintMembers", "ReferenceEquals", "ToString",
+        "Clone", "Equals", "EqualityContract", "Finalize", "GetHashCode", "GetType", "MemberwiseClone", "PrintMembers",
+        "ReferenceEquals", "ToString",
     ];
 
-    public static string? GetNamespace(AvroType named) => named.Name!.Space is { } space ? string.Join('.', space.Split('.').Select(ToPascalCase)) : null;
+    public static string? GetNamespace(AvroType named) =>
+        named.Name!.Space is { } space ? string.Join('.', space.Split('.').Select(ToPascalCase)) : null;
 
-    /// <summary>A name that begins with a capital stays as it is, so that <c>VAT</c> does not become <c>Vat</c>.</summary>
-    public static string GetTypeName(AvroType named) => char.IsUpper(named.Name!.Name[0]) ? named.Name.Name : ToPascalCase(named.Name.Name);
+    /// <summary>
+    /// A name that begins with a capital stays as it is, so that <c>VAT</c> does not become <c>Vat</c>.
+    /// </summary>
+    public static string GetTypeName(AvroType named) =>
+        char.IsUpper(named.Name!.Name[0]) ? named.Name.Name : ToPascalCase(named.Name.Name);
 
     /// <summary>The names of a record's properties or of an enum's values, in the schema's order.</summary>
     public static IReadOnlyList<string> GetMemberNames(AvroType named)
@@ -34,14 +39,16 @@ internal static class AvroInCSharp
             return CreateUniqueNames(named.Symbols, reserved: []);
         }
 
-        return CreateUniqueNames(named.Fields.Select(field => field.Name), reserved: [GetTypeName(named), .. BuiltInRecordMembers]);
+        return CreateUniqueNames(
+            named.Fields.Select(field => field.Name), reserved: [GetTypeName(named), .. BuiltInRecordMembers]);
     }
 
     /// <exception cref="NotSupportedException">The serializers have no .NET type for it.</exception>
     public static string FormatType(AvroField field) => FormatType(field.Type, UsesLogicalTypes(field));
 
     /// <returns>Null if the field has no default.</returns>
-    public static string? FormatDefault(AvroField field) => field.Default is { } value ? FormatValue(field.Type, value, UsesLogicalTypes(field)) : null;
+    public static string? FormatDefault(AvroField field) =>
+        field.Default is { } value ? FormatValue(field.Type, value, UsesLogicalTypes(field)) : null;
 
     /// <summary>The only branch of a union that is not null; any other type itself.</summary>
     /// <exception cref="NotSupportedException">There are several such branches, or none.</exception>
@@ -53,11 +60,15 @@ internal static class AvroInCSharp
         {
             [var only] => only,
             [] => throw new NotSupportedException("it is always null"),
-            var several => throw new NotSupportedException($"it is a union of {string.Join(" and ", several.Select(branch => branch.BranchName))}"),
+            var several => throw new NotSupportedException(
+                $"it is a union of {string.Join(" and ", several.Select(branch => branch.BranchName))}"),
         };
     }
 
-    /// <summary>False if the default is invalid for the logical type, such as "" for a UUID. The field then has the underlying type.</summary>
+    /// <summary>
+    /// False if the default is invalid for the logical type, such as "" for a UUID. The field then has the underlying
+    /// type.
+    /// </summary>
     private static bool UsesLogicalTypes(AvroField field)
     {
         try
@@ -97,7 +108,10 @@ internal static class AvroInCSharp
         return $"global::{prefix}{GetTypeName(type)}";
     }
 
-    /// <remarks>Nanoseconds and local timestamps stay numbers: a .NET time would lose digits of the first, and shift the second to UTC.</remarks>
+    /// <remarks>
+    /// Nanoseconds and local timestamps stay numbers: a .NET time would lose digits of the first, and shift the second
+    /// to UTC.
+    /// </remarks>
     private static string? FindLogicalType(AvroType type) => (type.Kind, type.LogicalType) switch
     {
         _ when AvroLogical.GetPrecisionAndScale(type) is not null => Decimal,
@@ -119,7 +133,8 @@ internal static class AvroInCSharp
         AvroKind.String => ToStringLiteral(value.Text),
         AvroKind.Bytes or AvroKind.Fixed => $"[{string.Join(", ", DecodeBytes(value))}]",
         AvroKind.Enum => $"{FormatType(type, isLogical)}.{GetMemberNames(type)[type.FindSymbol(value.Text)]}",
-        AvroKind.Array => $"[{string.Join(", ", value.Items.Select(item => FormatValue(type.Parts[0], item, isLogical)))}]",
+        AvroKind.Array =>
+            $"[{string.Join(", ", value.Items.Select(item => FormatValue(type.Parts[0], item, isLogical)))}]",
         AvroKind.Map => FormatMapValue(type.Parts[0], value, isLogical),
         AvroKind.Record => FormatRecordValue(type, value, isLogical),
         _ => value.Text,
@@ -176,7 +191,8 @@ internal static class AvroInCSharp
         }
     }
 
-    private static string FormatObjectInitializer(string type, IEnumerable<string> members) => $"new {type} {{ {string.Join(", ", members)} }}";
+    private static string FormatObjectInitializer(string type, IEnumerable<string> members) =>
+        $"new {type} {{ {string.Join(", ", members)} }}";
 
     private static long ParseInt64(JsonData value) => long.Parse(value.Text, CultureInfo.InvariantCulture);
 

@@ -3,7 +3,10 @@ using static Milena.Schemas.Build.Generating.CSharpText;
 
 namespace Milena.Schemas.Build.Generating;
 
-/// <summary>Writes a C# record or enum for each one in the Avro schemas. The types hold data and their schema; the serializers do the rest.</summary>
+/// <summary>
+/// Writes a C# record or enum for each one in the Avro schemas. The types hold data and their schema; the serializers
+/// do the rest.
+/// </summary>
 internal sealed class AvroRecords(BuildLog log)
 {
     private const string Serdes = "global::Milena.Schemas.Serdes";
@@ -16,7 +19,9 @@ internal sealed class AvroRecords(BuildLog log)
     public static string Write(IEnumerable<SchemaFile> files, BuildLog log)
     {
         var records = new AvroRecords(log);
-        var schemas = files.Where(file => file.Schema is AvroSchema).Select(file => (File: file, ((AvroSchema)file.Schema).Type)).ToList();
+        var schemas = files.Where(file => file.Schema is AvroSchema)
+            .Select(file => (File: file, ((AvroSchema)file.Schema).Type))
+            .ToList();
         // The roots come first: a type that has a file of its own is written with exactly that file's schema.
         schemas.ForEach(schema => records.TryDefineType(schema.Type, schema.File, ""));
         schemas.ForEach(schema => records.DefineNestedTypes(schema.Type, schema.File, ""));
@@ -125,7 +130,11 @@ internal sealed class AvroRecords(BuildLog log)
         try
         {
             var type = AvroInCSharp.FormatType(field);
-            List<string> lines = [FormatSummary(field.Doc ?? $"The field {field.Name}."), $"[{Serdes}.AvroName({ToStringLiteral(field.Name)})]"];
+            List<string> lines =
+            [
+                FormatSummary(field.Doc ?? $"The field {field.Name}."),
+                $"[{Serdes}.AvroName({ToStringLiteral(field.Name)})]",
+            ];
             if (field.Aliases.Count > 0)
             {
                 lines.Add($"[{Serdes}.AvroAlias({string.Join(", ", field.Aliases.Select(ToStringLiteral))})]");
@@ -160,5 +169,6 @@ internal sealed class AvroRecords(BuildLog log)
         }
     }
 
-    private static string[] FormatBlock(IEnumerable<string> lines) => ["{", .. lines.Select(line => $"    {line}"), "}"];
+    private static string[] FormatBlock(IEnumerable<string> lines) =>
+        ["{", .. lines.Select(line => $"    {line}"), "}"];
 }

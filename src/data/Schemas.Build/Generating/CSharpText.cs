@@ -5,7 +5,9 @@ namespace Milena.Schemas.Build.Generating;
 /// <summary>Names, strings and comments as C# has them.</summary>
 internal static class CSharpText
 {
-    /// <summary><c>order_id</c>, <c>orderId</c> and <c>ORDER_ID</c> all become <c>OrderId</c>. No keyword begins with a capital.</summary>
+    /// <summary>
+    /// <c>order_id</c>, <c>orderId</c> and <c>ORDER_ID</c> all become <c>OrderId</c>. No keyword begins with a capital.
+    /// </summary>
     public static string ToPascalCase(string name)
     {
         var words = name.Split('_', StringSplitOptions.RemoveEmptyEntries);
@@ -35,7 +37,8 @@ internal static class CSharpText
 
     public static string ToStringLiteral(string text) => $"\"{string.Concat(text.Select(EscapeCharacter))}\"";
 
-    public static string FormatSummary(string text) => $"/// <summary>{SecurityElement.Escape(text.ReplaceLineEndings(" "))}</summary>";
+    public static string FormatSummary(string text) =>
+        $"/// <summary>{SecurityElement.Escape(text.ReplaceLineEndings(" "))}</summary>";
 
     private static string CapitalizeWord(string word)
     {

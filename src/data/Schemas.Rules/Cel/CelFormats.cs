@@ -5,8 +5,12 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The validators that Confluent's clients add to CEL: for email addresses, host names, IP addresses, URIs and UUIDs.</summary>
-/// <remarks>.NET's parsers alone are too lenient: they accept partial addresses, paths, and numbers in other notations.</remarks>
+/// <summary>
+/// The validators that Confluent's clients add to CEL: for email addresses, host names, IP addresses, URIs and UUIDs.
+/// </summary>
+/// <remarks>
+/// .NET's parsers alone are too lenient: they accept partial addresses, paths, and numbers in other notations.
+/// </remarks>
 internal static partial class CelFormats
 {
     private const int MaxHostLength = 253;
@@ -19,7 +23,9 @@ internal static partial class CelFormats
         ["isEmail"] = CreateValidator(IsEmail),
         ["isHostname"] = CreateValidator(IsHost),
         ["isIpv4"] = CreateValidator(static text =>
-            IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetwork && address.ToString() == text),
+            IPAddress.TryParse(text, out var address)
+                && address.AddressFamily == AddressFamily.InterNetwork
+                && address.ToString() == text),
         ["isIpv6"] = CreateValidator(IsIpv6),
         ["isUri"] = CreateValidator(static text => Scheme().IsMatch(text) && UriCharacters().IsMatch(text)),
         ["isUriRef"] = CreateValidator(UriCharacters().IsMatch),
@@ -62,14 +68,18 @@ internal static partial class CelFormats
         text.AsSpan().IndexOfAny('[', '%') < 0 && IPAddress.TryParse(text, out var address)
         && address.AddressFamily == AddressFamily.InterNetworkV6;
 
-    /// <summary>Labels of letters, digits and hyphens. The last label must not be a number, which excludes IPv4 addresses.</summary>
+    /// <summary>
+    /// Labels of letters, digits and hyphens. The last label must not be a number, which excludes IPv4 addresses.
+    /// </summary>
     [GeneratedRegex(
         @"^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*(?![0-9]+\.?\z)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.?\z",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Host();
 
     /// <summary>The local part of an email address: words separated by dots, or a quoted string.</summary>
-    [GeneratedRegex("""^([^\s\p{Cc}()<>@,;:\\".\[\]]+(\.[^\s\p{Cc}()<>@,;:\\".\[\]]+)*|"[^"\p{Cc}]*")\z""", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        """^([^\s\p{Cc}()<>@,;:\\".\[\]]+(\.[^\s\p{Cc}()<>@,;:\\".\[\]]+)*|"[^"\p{Cc}]*")\z""",
+        RegexOptions.CultureInvariant)]
     private static partial Regex Mailbox();
 
     [GeneratedRegex("^[a-z][a-z0-9+.-]*:.", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

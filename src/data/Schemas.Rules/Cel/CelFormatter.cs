@@ -47,12 +47,14 @@ internal static partial class CelFormatter
         ("s", _) or ("d", long or ulong or double) => FormatValue(value),
         ("f" or "e", double number) when !double.IsFinite(number) => FormatValue(number),
         ("f", long or ulong or double) => ((IFormattable)value).ToString($"F{precision}", CultureInfo.InvariantCulture),
-        ("e", long or ulong or double) => ShortenExponent(((IFormattable)value).ToString($"e{precision}", CultureInfo.InvariantCulture)),
+        ("e", long or ulong or double) =>
+            ShortenExponent(((IFormattable)value).ToString($"e{precision}", CultureInfo.InvariantCulture)),
         ("b", true) => "1",
         ("b", false) => "0",
         ("X", _) => Format("x", precision, value).ToUpperInvariant(),
         ("b" or "o" or "x", long or ulong) =>
-            JsonataNumbers.Format(value is long number ? number : (Int128)(ulong)value, verb switch { "b" => 2, "o" => 8, _ => 16 }),
+            JsonataNumbers.Format(
+                value is long number ? number : (Int128)(ulong)value, verb switch { "b" => 2, "o" => 8, _ => 16 }),
         ("x", string text) => Convert.ToHexStringLower(Encoding.UTF8.GetBytes(text)),
         ("x", byte[] bytes) => Convert.ToHexStringLower(bytes),
         _ => throw CelOperators.NoOverload($"%{verb}", value),

@@ -6,7 +6,9 @@ using Milena.Patterns;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The functions of CEL. Each can be called as a function or as a method: <c>size(a)</c>, <c>a.size()</c>.</summary>
+/// <summary>
+/// The functions of CEL. Each can be called as a function or as a method: <c>size(a)</c>, <c>a.size()</c>.
+/// </summary>
 internal static class CelFunctions
 {
     private const int MaxCachedPatterns = 1000;
@@ -26,10 +28,14 @@ internal static class CelFunctions
             _ => null,
         },
         ["type"] = static a => a is [var value] ? CelType.Of(value) : null,
-        ["contains"] = static a => a is [string text, string part] ? text.Contains(part, StringComparison.Ordinal) : null,
-        ["startsWith"] = static a => a is [string text, string part] ? text.StartsWith(part, StringComparison.Ordinal) : null,
-        ["endsWith"] = static a => a is [string text, string part] ? text.EndsWith(part, StringComparison.Ordinal) : null,
-        ["matches"] = static a => a is [string text, string pattern] ? GetOrCompilePattern(pattern).IsMatch(text) : null,
+        ["contains"] = static a =>
+            a is [string text, string part] ? text.Contains(part, StringComparison.Ordinal) : null,
+        ["startsWith"] = static a =>
+            a is [string text, string part] ? text.StartsWith(part, StringComparison.Ordinal) : null,
+        ["endsWith"] = static a =>
+            a is [string text, string part] ? text.EndsWith(part, StringComparison.Ordinal) : null,
+        ["matches"] = static a =>
+            a is [string text, string pattern] ? GetOrCompilePattern(pattern).IsMatch(text) : null,
         ["bool"] = static a => a switch
         {
             [bool] => a[0],
@@ -42,7 +48,9 @@ internal static class CelFunctions
             [long] => a[0],
             [ulong number] => checked((long)number),
             [double number] when Math.Abs(number) < 9223372036854775808.0 => (long)number,
-            [string text] when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) => number,
+            [string text]
+                when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) =>
+                    number,
             [DateTimeOffset time] => time.ToUnixTimeSeconds(),
             _ => null,
         },
@@ -51,7 +59,8 @@ internal static class CelFunctions
             [ulong] => a[0],
             [long number] => checked((ulong)number),
             [double number] when number is > -1 and < 18446744073709551616.0 => (ulong)number,
-            [string text] when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) => number,
+            [string text] when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) =>
+                number,
             _ => null,
         },
         ["double"] = static a => a switch
@@ -59,7 +68,8 @@ internal static class CelFunctions
             [double] => a[0],
             [long number] => (double)number,
             [ulong number] => (double)number,
-            [string text] when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
+            [string text]
+                when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
             _ => null,
         },
         ["string"] = static a => a switch
@@ -81,7 +91,8 @@ internal static class CelFunctions
     };
 
     private static readonly Dictionary<string, Func<object?[], object?>> All =
-        new[] { Basic, CelStrings.Functions, CelTimes.Functions, CelFormats.Functions }.SelectMany(functions => functions).ToDictionary();
+        new[] { Basic, CelStrings.Functions, CelTimes.Functions, CelFormats.Functions }.SelectMany(
+            functions => functions).ToDictionary();
 
     /// <param name="arguments">For a method call, the receiver is the first argument.</param>
     /// <exception cref="CelException">There is no such function.</exception>
@@ -101,7 +112,8 @@ internal static class CelFunctions
                 values[i] = arguments[i].Evaluate(scope);
                 if (name != "size" || values[i] is string)
                 {
-                    // The size of a list or map costs no budget, because it takes constant time and may be evaluated for each item.
+                    // The size of a list or map costs no budget, because it takes constant time and may be evaluated
+                    // for each item.
                     RuleBudget.SpendOn(values[i]);
                 }
             }
@@ -137,7 +149,8 @@ internal static class CelFunctions
 
         if (PatternCache.Count >= MaxCachedPatterns)
         {
-            // Clear the full cache. Patterns may come from the data, and must not permanently displace those of other rules.
+            // Clear the full cache. Patterns may come from the data, and must not permanently displace those of other
+            // rules.
             PatternCache.Clear();
         }
 

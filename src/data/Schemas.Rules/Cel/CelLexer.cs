@@ -87,7 +87,8 @@ internal sealed class CelLexer(string text)
             return ReadNumber(start);
         }
 
-        var sign = Array.Find(Signs, item => string.CompareOrdinal(text, start, item, 0, 2) == 0) ?? text[start].ToString();
+        var sign = Array.Find(Signs, item => string.CompareOrdinal(text, start, item, 0, 2) == 0)
+            ?? text[start].ToString();
         _at += sign.Length;
         return new CelToken(CelTokenKind.Sign, sign, start);
     }
@@ -128,8 +129,8 @@ internal sealed class CelLexer(string text)
     }
 
     /// <summary>
-    /// Reads an int, or a uint if it has the suffix u. The digits of the smallest int overflow without their minus sign, so they yield a marker that
-    /// the parser resolves.
+    /// Reads an int, or a uint if it has the suffix u. The digits of the smallest int overflow without their minus
+    /// sign, so they yield a marker that the parser resolves.
     /// </summary>
     private CelToken CreateIntegerToken(int start, string digits, NumberStyles style)
     {
@@ -152,7 +153,9 @@ internal sealed class CelLexer(string text)
         };
     }
 
-    /// <summary>The letters before a string's opening quote: b for bytes, r for a raw string. Null if no string begins here.</summary>
+    /// <summary>
+    /// The letters before a string's opening quote: b for bytes, r for a raw string. Null if no string begins here.
+    /// </summary>
     private string? PeekStringPrefix()
     {
         var length = 0;
@@ -276,5 +279,6 @@ internal sealed class CelLexer(string text)
         }
     }
 
-    private static CelException CreateSyntaxError(int at, string problem) => new($"The expression is no CEL: {problem}, at character {at + 1}.");
+    private static CelException CreateSyntaxError(int at, string problem) =>
+        new($"The expression is no CEL: {problem}, at character {at + 1}.");
 }

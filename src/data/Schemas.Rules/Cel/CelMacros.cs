@@ -1,9 +1,14 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>The macros of CEL. They look like functions, but receive their arguments as unevaluated expressions.</summary>
+/// <summary>
+/// The macros of CEL. They look like functions, but receive their arguments as unevaluated expressions.
+/// </summary>
 internal static class CelMacros
 {
-    /// <summary><c>has(message.field)</c>: whether the field is present. In Protobuf it must be set, and in Avro it must not be null.</summary>
+    /// <summary>
+    /// <c>has(message.field)</c>: whether the field is present. In Protobuf it must be set, and in Avro it must not be
+    /// null.
+    /// </summary>
     public static CelNode Has(IReadOnlyList<CelNode> arguments)
     {
         if (arguments is not [{ Selection: { } selection }])
@@ -23,24 +28,28 @@ internal static class CelMacros
     }
 
     /// <returns>Null if no macro has this name and these arguments.</returns>
-    public static CelNode? TryExpand(string name, CelNode target, IReadOnlyList<CelNode> arguments) => (name, arguments) switch
-    {
-        ("all", [{ Name: { } item }, var test]) => CreateQuantifier(target, item, test, decisive: false),
-        ("exists", [{ Name: { } item }, var test]) => CreateQuantifier(target, item, test, decisive: true),
-        ("exists_one" or "existsOne", [{ Name: { } item }, var test]) => new CelNode(scope =>
-            EvaluateItems(target, scope).Count(entry => EvaluatePredicate(test, item, entry, scope)) == 1),
-        ("filter", [{ Name: { } item }, var test]) => new CelNode(scope =>
-            EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope)).ToList()),
-        ("map", [{ Name: { } item }, var change]) => new CelNode(scope =>
-            EvaluateItems(target, scope).Select(entry => change.Evaluate(new CelScope(item, entry, scope))).ToList()),
-        ("map", [{ Name: { } item }, var test, var change]) => new CelNode(scope =>
-            EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope))
-                .Select(entry => change.Evaluate(new CelScope(item, entry, scope))).ToList()),
-        _ => null,
-    };
+    public static CelNode? TryExpand(string name, CelNode target, IReadOnlyList<CelNode> arguments) =>
+        (name, arguments) switch
+        {
+            ("all", [{ Name: { } item }, var test]) => CreateQuantifier(target, item, test, decisive: false),
+            ("exists", [{ Name: { } item }, var test]) => CreateQuantifier(target, item, test, decisive: true),
+            ("exists_one" or "existsOne", [{ Name: { } item }, var test]) => new CelNode(scope =>
+                EvaluateItems(target, scope).Count(entry => EvaluatePredicate(test, item, entry, scope)) == 1),
+            ("filter", [{ Name: { } item }, var test]) => new CelNode(scope =>
+                EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope)).ToList()),
+            ("map", [{ Name: { } item }, var change]) => new CelNode(scope =>
+                EvaluateItems(target, scope)
+                    .Select(entry => change.Evaluate(new CelScope(item, entry, scope)))
+                    .ToList()),
+            ("map", [{ Name: { } item }, var test, var change]) => new CelNode(scope =>
+                EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope))
+                    .Select(entry => change.Evaluate(new CelScope(item, entry, scope))).ToList()),
+            _ => null,
+        };
 
     /// <summary>
-    /// Implements <c>all</c> and <c>exists</c>. One decisive item gives the result, even if the test fails with an error for other items.
+    /// Implements <c>all</c> and <c>exists</c>. One decisive item gives the result, even if the test fails with an
+    /// error for other items.
     /// </summary>
     private static CelNode CreateQuantifier(CelNode target, string item, CelNode test, bool decisive) => new(scope =>
     {

@@ -45,7 +45,9 @@ internal static class CelOperators
         }),
     };
 
-    /// <summary><c>&amp;&amp;</c> and <c>||</c>. One decisive operand gives the result, even if the other fails with an error.</summary>
+    /// <summary>
+    /// <c>&amp;&amp;</c> and <c>||</c>. One decisive operand gives the result, even if the other fails with an error.
+    /// </summary>
     public static CelNode CreateLogicalOperator(CelNode left, CelNode right, bool decisive) => new(scope =>
     {
         var name = decisive ? "||" : "&&";
@@ -197,7 +199,8 @@ internal static class CelOperators
         _ => throw NoOverload("-", left, right),
     };
 
-    private static Func<object?, object?, object?> WrapArithmeticErrors(string sign, Func<object?, object?, object> apply) => (left, right) =>
+    private static Func<object?, object?, object?> WrapArithmeticErrors(
+        string sign, Func<object?, object?, object> apply) => (left, right) =>
     {
         try
         {
@@ -205,7 +208,8 @@ internal static class CelOperators
         }
         catch (Exception e) when (e is ArithmeticException or ArgumentOutOfRangeException)
         {
-            throw new CelException(e is DivideByZeroException ? $"'{sign}' divides by zero." : $"The result of '{sign}' is too large.", e);
+            throw new CelException(
+                e is DivideByZeroException ? $"'{sign}' divides by zero." : $"The result of '{sign}' is too large.", e);
         }
     };
 }

@@ -1,12 +1,17 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>Parses a CEL expression: <see href="https://github.com/google/cel-spec/blob/master/doc/langdef.md"/>.</summary>
+/// <summary>
+/// Parses a CEL expression: <see href="https://github.com/google/cel-spec/blob/master/doc/langdef.md"/>.
+/// </summary>
 internal sealed class CelParser
 {
     private const int MaxLength = 100_000;
     private const int MaxDepth = 100;
 
-    /// <summary>Bounds the stack depth of the evaluation. Each operation adds a level, even in a flat chain such as <c>a + b + c</c>.</summary>
+    /// <summary>
+    /// Bounds the stack depth of the evaluation. Each operation adds a level, even in a flat chain such as
+    /// <c>a + b + c</c>.
+    /// </summary>
     private const int MaxOperations = 1000;
 
     /// <summary>The marker for the literal 9223372036854775808, which is a valid int only after a minus sign.</summary>
@@ -39,7 +44,8 @@ internal sealed class CelParser
 
     private CelToken Token => _tokens[_next];
 
-    private CelException CreateUnexpectedTokenError() => new($"The expression is no CEL: '{Token.Text}' is not expected at character {Token.At + 1}.");
+    private CelException CreateUnexpectedTokenError() =>
+        new($"The expression is no CEL: '{Token.Text}' is not expected at character {Token.At + 1}.");
 
     private bool TryReadSign(string sign)
     {
@@ -76,7 +82,8 @@ internal sealed class CelParser
     {
         if (!TryReadSign(sign))
         {
-            throw new CelException($"The expression is no CEL: '{sign}' is missing before '{Token.Text}', at character {Token.At + 1}.");
+            throw new CelException(
+                $"The expression is no CEL: '{sign}' is missing before '{Token.Text}', at character {Token.At + 1}.");
         }
     }
 
@@ -158,7 +165,8 @@ internal sealed class CelParser
     private CelNode ReadRelation()
     {
         var left = ReadSum();
-        while (Token is { Kind: CelTokenKind.Sign, Text: "==" or "!=" or "<" or "<=" or ">" or ">=" } or { Kind: CelTokenKind.Name, Text: "in" })
+        while (Token is { Kind: CelTokenKind.Sign, Text: "==" or "!=" or "<" or "<=" or ">" or ">=" }
+            or { Kind: CelTokenKind.Name, Text: "in" })
         {
             left = ReadOperation(left, ReadSum);
         }
@@ -236,15 +244,20 @@ internal sealed class CelParser
                 {
                     var arguments = ReadList(")");
                     node = (operand.Name, name) is ("strings", "quote") ? CelFunctions.Call("strings.quote", arguments)
-                        : CelMacros.TryExpand(name, operand, arguments) ?? CelFunctions.Call(name, [operand, .. arguments]);
+                        : CelMacros.TryExpand(name, operand, arguments)
+                            ?? CelFunctions.Call(name, [operand, .. arguments]);
                 }
-                else if (operand.Selection is ({ Name: { } first }, var second) && CelType.Find($"{first}.{second}.{name}") is { } type)
+                else if (operand.Selection is ({ Name: { } first }, var second)
+                    && CelType.Find($"{first}.{second}.{name}") is { } type)
                 {
                     node = new CelNode(_ => type);
                 }
                 else
                 {
-                    node = new CelNode(scope => CelOperators.Select(operand.Evaluate(scope), name)) { Selection = (operand, name) };
+                    node = new CelNode(scope => CelOperators.Select(operand.Evaluate(scope), name))
+                    {
+                        Selection = (operand, name),
+                    };
                 }
             }
             else if (TryReadOperation("["))

@@ -5,28 +5,36 @@ internal static class CelStrings
 {
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
-        ["charAt"] = static a => a is [string text, long at] ? GetSubstring(text, at, Math.Min(at + 1, LengthOf(text))) : null,
+        ["charAt"] = static a =>
+            a is [string text, long at] ? GetSubstring(text, at, Math.Min(at + 1, LengthOf(text))) : null,
         ["indexOf"] = static a => a switch
         {
             [string text, string part] => ToCodePointPosition(text, text.IndexOf(part, StringComparison.Ordinal)),
-            [string text, string part, long from] => ToCodePointPosition(text, text.IndexOf(part, ToUtf16Index(text, from), StringComparison.Ordinal)),
+            [string text, string part, long from] =>
+                ToCodePointPosition(text, text.IndexOf(part, ToUtf16Index(text, from), StringComparison.Ordinal)),
             _ => null,
         },
         ["lastIndexOf"] = static a => a switch
         {
             [string text, string part] => ToCodePointPosition(text, text.LastIndexOf(part, StringComparison.Ordinal)),
             [string text, string part, long from] =>
-                ToCodePointPosition(text, text[..Math.Min(text.Length, ToUtf16Index(text, from) + part.Length)].LastIndexOf(part, StringComparison.Ordinal)),
+                ToCodePointPosition(
+                    text,
+                    text[..Math.Min(text.Length, ToUtf16Index(text, from) + part.Length)].LastIndexOf(
+                        part, StringComparison.Ordinal)),
             _ => null,
         },
         ["join"] = static a => a switch
         {
             [IReadOnlyList<object?> list] when list.All(item => item is string) => string.Concat(list),
-            [IReadOnlyList<object?> list, string separator] when list.All(item => item is string) => Join(separator, list),
+            [IReadOnlyList<object?> list, string separator] when list.All(item => item is string) =>
+                Join(separator, list),
             _ => null,
         },
-        ["lowerAscii"] = static a => a is [string text] ? MapCharacters(text, char.IsAsciiLetterUpper, char.ToLowerInvariant) : null,
-        ["upperAscii"] = static a => a is [string text] ? MapCharacters(text, char.IsAsciiLetterLower, char.ToUpperInvariant) : null,
+        ["lowerAscii"] = static a =>
+            a is [string text] ? MapCharacters(text, char.IsAsciiLetterUpper, char.ToLowerInvariant) : null,
+        ["upperAscii"] = static a =>
+            a is [string text] ? MapCharacters(text, char.IsAsciiLetterLower, char.ToUpperInvariant) : null,
         ["replace"] = static a => a switch
         {
             [string text, string old, string with] => Replace(text, old, with, -1),
@@ -46,7 +54,8 @@ internal static class CelStrings
             _ => null,
         },
         ["reverse"] = static a => a is [string text] ? string.Concat(text.EnumerateRunes().Reverse()) : null,
-        ["format"] = static a => a is [string text, IReadOnlyList<object?> values] ? CelFormatter.Format(text, values) : null,
+        ["format"] = static a =>
+            a is [string text, IReadOnlyList<object?> values] ? CelFormatter.Format(text, values) : null,
         ["strings.quote"] = static a => a is [string text] ? CelFormatter.Quote(text) : null,
         ["trim"] = static a => a is [string text] ? text.Trim() : null,
     };
@@ -131,10 +140,15 @@ internal static class CelStrings
         if (old.Length == 0)
         {
             // The empty string matches before each character, and at the end.
-            return string.Concat(Split(text, "", -1).Append("").Select((character, i) => max < 0 || i < max ? with + character : character));
+            return string.Concat(
+                Split(text, "", -1)
+                    .Append("")
+                    .Select((character, i) => max < 0 || i < max ? with + character : character));
         }
 
-        return max < 0 ? text.Replace(old, with, StringComparison.Ordinal) : string.Join(with, Split(text, old, Math.Min(max, int.MaxValue) + 1));
+        return max < 0
+            ? text.Replace(old, with, StringComparison.Ordinal)
+            : string.Join(with, Split(text, old, Math.Min(max, int.MaxValue) + 1));
     }
 
     public static string Join(string separator, IReadOnlyList<object?> parts)

@@ -7,9 +7,20 @@ namespace Milena.Schemas.Rules;
 /// <summary>CEL's timestamps and durations, with a resolution of 100 ns.</summary>
 internal static partial class CelTimes
 {
-    /// <summary>The ticks of 100 ns per unit. They are decimals, because with doubles 0.57 s would come out one tick short.</summary>
+    /// <summary>
+    /// The ticks of 100 ns per unit. They are decimals, because with doubles 0.57 s would come out one tick short.
+    /// </summary>
     private static readonly Dictionary<string, decimal> Units =
-        new() { ["h"] = 36_000_000_000, ["m"] = 600_000_000, ["s"] = 10_000_000, ["ms"] = 10_000, ["us"] = 10, ["µs"] = 10, ["ns"] = 0.01m };
+        new()
+        {
+            ["h"] = 36_000_000_000,
+            ["m"] = 600_000_000,
+            ["s"] = 10_000_000,
+            ["ms"] = 10_000,
+            ["us"] = 10,
+            ["µs"] = 10,
+            ["ns"] = 0.01m,
+        };
 
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
@@ -36,7 +47,8 @@ internal static partial class CelTimes
         ["getHours"] = CreateFieldGetter(static time => time.Hour, static duration => duration.TotalHours),
         ["getMinutes"] = CreateFieldGetter(static time => time.Minute, static duration => duration.TotalMinutes),
         ["getSeconds"] = CreateFieldGetter(static time => time.Second, static duration => duration.TotalSeconds),
-        ["getMilliseconds"] = CreateFieldGetter(static time => time.Millisecond, static duration => duration.Milliseconds),
+        ["getMilliseconds"] = CreateFieldGetter(
+            static time => time.Millisecond, static duration => duration.Milliseconds),
     };
 
     /// <summary>A duration of CEL is a 64-bit number of nanoseconds.</summary>
@@ -51,13 +63,15 @@ internal static partial class CelTimes
         return duration;
     }
 
-    public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
+    public static string TextOf(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
 
     public static string TextOf(TimeSpan duration) =>
         $"{((decimal)duration.Ticks / TimeSpan.TicksPerSecond).ToString("0.#######", CultureInfo.InvariantCulture)}s";
 
     public static bool TryParseTime(string text, out DateTimeOffset time) =>
-        DateTimeOffset.TryParse(Fraction().Replace(text, "$1"), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time)
+        DateTimeOffset.TryParse(
+            Fraction().Replace(text, "$1"), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time)
         && text.Contains('T', StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Parses a duration in Go's format: <c>1h15m30.5s</c>.</summary>
@@ -69,16 +83,17 @@ internal static partial class CelTimes
             duration = default;
             return false;
         }
-         var ticks = match.Groups["number"].Captures
-            .Zip(match.Groups["unit"].Captures, (number, unit) => decimal.Parse(number.Value, CultureInfo.InvariantCulture) * Units[unit.Value])
-            .Sum();
+        var ticks = match.Groups["number"].Captures
+           .Zip(match.Groups["unit"].Captures, (number, unit) =>
+               decimal.Parse(number.Value, CultureInfo.InvariantCulture) * Units[unit.Value])
+           .Sum();
         duration = TimeSpan.FromTicks((long)(text[0] == '-' ? -ticks : ticks));
         return true;
     }
 
     /// <summary>
-    /// Builds a getter for a field of a timestamp or duration. A timestamp is read in UTC, or in the zone of the second argument, such as
-    /// <c>Europe/Rome</c> or <c>+02:00</c>.
+    /// Builds a getter for a field of a timestamp or duration. A timestamp is read in UTC, or in the zone of the second
+    /// argument, such as <c>Europe/Rome</c> or <c>+02:00</c>.
     /// </summary>
     private static Func<object?[], object?> CreateFieldGetter(
         Func<DateTimeOffset, int> ofTime, Func<TimeSpan, double>? ofDuration = null) => arguments => arguments switch
@@ -108,6 +123,8 @@ internal static partial class CelTimes
     [GeneratedRegex(@"(\.[0-9]{7})[0-9]+")]
     private static partial Regex Fraction();
 
-    [GeneratedRegex(@"\A[+-]?(?:(?<number>[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?<unit>h|ms|m|s|us|µs|ns))+\z", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(
+        @"\A[+-]?(?:(?<number>[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?<unit>h|ms|m|s|us|µs|ns))+\z",
+        RegexOptions.ExplicitCapture)]
     private static partial Regex Duration();
 }

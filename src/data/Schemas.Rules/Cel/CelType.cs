@@ -9,7 +9,10 @@ internal sealed record CelType(string Name)
     private const string Duration = "google.protobuf.Duration";
 
     private static readonly Dictionary<string, CelType> Known =
-        new[] { "null_type", "bool", "int", "uint", "double", "string", "bytes", "list", "map", "type", Timestamp, Duration }
+        new[]
+        {
+            "null_type", "bool", "int", "uint", "double", "string", "bytes", "list", "map", "type", Timestamp, Duration,
+        }
             .ToDictionary(name => name, name => new CelType(name));
 
     /// <returns>Null where there is no such type.</returns>

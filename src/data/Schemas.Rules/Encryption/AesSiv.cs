@@ -3,8 +3,13 @@ using System.Security.Cryptography;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>AES-SIV of RFC 5297 with one string of associated data, built on .NET's AES, which lacks this mode.</summary>
-/// <remarks>The first half of a key authenticates, and the second encrypts. The result is the 16-byte synthetic IV, then the ciphertext.</remarks>
+/// <summary>
+/// AES-SIV of RFC 5297 with one string of associated data, built on .NET's AES, which lacks this mode.
+/// </summary>
+/// <remarks>
+/// The first half of a key authenticates, and the second encrypts. The result is the 16-byte synthetic IV, then the
+/// ciphertext.
+/// </remarks>
 internal static class AesSiv
 {
     private const int Block = 16;
@@ -45,17 +50,23 @@ internal static class AesSiv
         return iv;
     }
 
-    /// <summary>AES-CMAC of RFC 4493: the last block of CBC, after a subkey is mixed into the last block of the data.</summary>
+    /// <summary>
+    /// AES-CMAC of RFC 4493: the last block of CBC, after a subkey is mixed into the last block of the data.
+    /// </summary>
     private static UInt128 ComputeCmac(Aes aes, ReadOnlySpan<byte> data)
     {
-        var subkey = DoubleBlock(BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptEcb(new byte[Block], PaddingMode.None)));
+        var subkey = DoubleBlock(
+            BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptEcb(new byte[Block], PaddingMode.None)));
         var isWhole = data.Length > 0 && data.Length % Block == 0;
         var blocks = isWhole ? data.ToArray() : PadToBlock(data);
         XorLastBlock(blocks, isWhole ? subkey : DoubleBlock(subkey));
-        return BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptCbc(blocks, new byte[Block], PaddingMode.None).AsSpan(^Block));
+        return BinaryPrimitives.ReadUInt128BigEndian(
+            aes.EncryptCbc(blocks, new byte[Block], PaddingMode.None).AsSpan(^Block));
     }
 
-    /// <summary>Counter mode, which encrypts and decrypts. Bits 31 and 63 of the first counter are cleared (section 2.5).</summary>
+    /// <summary>
+    /// Counter mode, which encrypts and decrypts. Bits 31 and 63 of the first counter are cleared (section 2.5).
+    /// </summary>
     private static byte[] ApplyCounterMode(byte[] key, ReadOnlySpan<byte> iv, ReadOnlySpan<byte> data)
     {
         var counter = BinaryPrimitives.ReadUInt128BigEndian(iv) & ~(UInt128)0x8000_0000_8000_0000;
@@ -88,5 +99,6 @@ internal static class AesSiv
     }
 
     private static void XorLastBlock(Span<byte> data, UInt128 value) =>
-        BinaryPrimitives.WriteUInt128BigEndian(data[^Block..], BinaryPrimitives.ReadUInt128BigEndian(data[^Block..]) ^ value);
+        BinaryPrimitives.WriteUInt128BigEndian(
+            data[^Block..], BinaryPrimitives.ReadUInt128BigEndian(data[^Block..]) ^ value);
 }

@@ -5,8 +5,9 @@ namespace Milena.Schemas.Rules;
 
 /// <summary>A key that encrypts data, in the formats of Confluent's serializers. Thread-safe.</summary>
 /// <remarks>
-/// AES-GCM gives a random 12-byte nonce, the ciphertext and a 16-byte tag. No algorithm has associated data. A stored key is a Protobuf message of
-/// Google's Tink, with the key's bytes in field 3 (<c>AesGcmKey</c>) or 2 (<c>AesSivKey</c>).
+/// AES-GCM gives a random 12-byte nonce, the ciphertext and a 16-byte tag. No algorithm has associated data. A stored
+/// key is a Protobuf message of Google's Tink, with the key's bytes in field 3 (<c>AesGcmKey</c>) or 2
+/// (<c>AesSivKey</c>).
 /// </remarks>
 internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
 {
@@ -21,7 +22,11 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
 
     /// <summary>A new random key in its stored form.</summary>
     public static byte[] Generate(string algorithm) =>
-        [(byte)GetKeyFieldTag(algorithm), (byte)GetKeyLength(algorithm), .. RandomNumberGenerator.GetBytes(GetKeyLength(algorithm))];
+        [
+            (byte)GetKeyFieldTag(algorithm),
+            (byte)GetKeyLength(algorithm),
+            .. RandomNumberGenerator.GetBytes(GetKeyLength(algorithm)),
+        ];
 
     /// <exception cref="CryptographicException">The bytes are no stored key of this algorithm.</exception>
     public static DataKey Parse(string algorithm, byte[] stored, int version)
@@ -85,7 +90,8 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
         return plain;
     }
 
-    private static uint GetKeyFieldTag(string algorithm) => WireFormat.MakeTag(algorithm == Aes256Siv ? 2 : 3, WireFormat.WireType.LengthDelimited);
+    private static uint GetKeyFieldTag(string algorithm) =>
+        WireFormat.MakeTag(algorithm == Aes256Siv ? 2 : 3, WireFormat.WireType.LengthDelimited);
 
     private static int GetKeyLength(string algorithm) => algorithm switch { Aes128Gcm => 16, Aes256Gcm => 32, _ => 64 };
 }

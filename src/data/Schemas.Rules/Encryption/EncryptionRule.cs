@@ -5,8 +5,13 @@ using System.Text;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Runs a rule that encrypts or decrypts. Every problem is a <see cref="FormatException"/>, and none shows a value.</summary>
-/// <remarks>If keys are rotated, the ciphertext follows a zero byte and the key's version (i32, big-endian). A string holds it in base64.</remarks>
+/// <summary>
+/// Runs a rule that encrypts or decrypts. Every problem is a <see cref="FormatException"/>, and none shows a value.
+/// </summary>
+/// <remarks>
+/// If keys are rotated, the ciphertext follows a zero byte and the key's version (i32, big-endian). A string holds it
+/// in base64.
+/// </remarks>
 internal sealed class EncryptionRule
 {
     public const string Payload = "ENCRYPT_PAYLOAD";
@@ -35,7 +40,8 @@ internal sealed class EncryptionRule
         var algorithm = Find("encrypt.dek.algorithm") ?? DataKey.Aes256Gcm;
         if (algorithm is not (DataKey.Aes128Gcm or DataKey.Aes256Gcm or DataKey.Aes256Siv))
         {
-            throw new FormatException($"encrypt.dek.algorithm is AES256_GCM, AES128_GCM or AES256_SIV, not '{algorithm}'.");
+            throw new FormatException(
+                $"encrypt.dek.algorithm is AES256_GCM, AES128_GCM or AES256_SIV, not '{algorithm}'.");
         }
 
         var expiry = Find("encrypt.dek.expiry.days") ?? "0";
@@ -58,7 +64,10 @@ internal sealed class EncryptionRule
     /// <summary>The key for all records; null if each record names its own.</summary>
     public KeyName? FixedKey => _ownerField is null && (_writes || _key.ExpiryDays == 0) ? _key : null;
 
-    /// <summary>Whether a rule means a field. A rule without tags means all, and so the fields of a record instead of the record itself.</summary>
+    /// <summary>
+    /// Whether a rule means a field. A rule without tags means all, and so the fields of a record instead of the record
+    /// itself.
+    /// </summary>
     public static bool AppliesToField(SchemaRule rule, SchemaRules set, FieldContext place)
     {
         if (rule.Tags.Count == 0)
@@ -90,7 +99,9 @@ internal sealed class EncryptionRule
         return ChangeSelectedFields(message, values, (place, value) => (place.TypeName, value) switch
         {
             // No ciphertext is empty: that is the default of a field that its writer did not have or did not set.
-            ("STRING", string { Length: > 0 } text) => Encoding.UTF8.GetString(EncryptOrDecrypt(Convert.FromBase64String(text), key ??= ResolveKeyName(message), keys)),
+            ("STRING", string { Length: > 0 } text) =>
+                Encoding.UTF8.GetString(
+                    EncryptOrDecrypt(Convert.FromBase64String(text), key ??= ResolveKeyName(message), keys)),
             ("BYTES", byte[] { Length: > 0 } bytes) => EncryptOrDecrypt(bytes, key ??= ResolveKeyName(message), keys),
             _ => value,
         });
@@ -106,7 +117,11 @@ internal sealed class EncryptionRule
             switch (place.TypeName, value)
             {
                 case ("STRING", string text):
-                    texts.Add((place, text, Convert.ToBase64String(EncryptOrDecrypt(Encoding.UTF8.GetBytes(text), key ??= ResolveKeyName(message), keys))));
+                    texts.Add(
+                        (place, text,
+                            Convert.ToBase64String(
+                                EncryptOrDecrypt(
+                                    Encoding.UTF8.GetBytes(text), key ??= ResolveKeyName(message), keys))));
                     return texts[^1].Cipher;
                 case ("BYTES", byte[] bytes):
                     return EncryptOrDecrypt(bytes, key ??= ResolveKeyName(message), keys);
@@ -120,7 +135,8 @@ internal sealed class EncryptionRule
         if (values is JsonSchemaValues)
         {
             // Several parts of a JSON schema may describe one value. It is enough that one of them has it encrypted.
-            var done = texts.SelectMany(text => new object[] { text.Plain, text.Cipher }).ToHashSet(ReferenceEqualityComparer.Instance);
+            var done = texts.SelectMany(text => new object[] { text.Plain, text.Cipher })
+                .ToHashSet(ReferenceEqualityComparer.Instance);
             if (unreached.Find(entry => !done.Contains(entry.Text)).Place is { } clear)
             {
                 throw CreateUnencryptableError(clear);
@@ -132,7 +148,10 @@ internal sealed class EncryptionRule
         return result;
     }
 
-    /// <summary>Readers choose among a JSON schema's alternatives by the encrypted data, which a pattern or a length may not accept.</summary>
+    /// <summary>
+    /// Readers choose among a JSON schema's alternatives by the encrypted data, which a pattern or a length may not
+    /// accept.
+    /// </summary>
     private void RequireReadersFindFields(object? encrypted, DataValues values, IEnumerable<FieldContext> places)
     {
         List<string> found = [];
@@ -145,7 +164,8 @@ internal sealed class EncryptionRule
 
             return value;
         });
-        if (!found.Order(StringComparer.Ordinal).SequenceEqual(places.Select(place => place.FullName).Order(StringComparer.Ordinal)))
+        if (!found.Order(StringComparer.Ordinal)
+            .SequenceEqual(places.Select(place => place.FullName).Order(StringComparer.Ordinal)))
         {
             throw new FormatException(
                 "Readers would not decrypt the record: with its ciphertext it fits another alternative of the schema. "
@@ -153,7 +173,9 @@ internal sealed class EncryptionRule
         }
     }
 
-    /// <summary>An owner that an earlier rule has encrypted would be another one for each record, and could never be forgotten.</summary>
+    /// <summary>
+    /// An owner that an earlier rule has encrypted would be another one for each record, and could never be forgotten.
+    /// </summary>
     private void RequireOwnerInClear(object? message, DataValues values)
     {
         var rulesUpToThis = _set.Encrypting.TakeWhile(rule => rule != _rule).Append(_rule);
@@ -170,7 +192,9 @@ internal sealed class EncryptionRule
     }
 
     private object? ChangeSelectedFields(object? message, DataValues values, FieldChange change) =>
-        values.ChangeFields(message, (place, value) => value is not null && AppliesToField(_rule, _set, place) ? change(place, value) : value);
+        values.ChangeFields(
+            message,
+            (place, value) => value is not null && AppliesToField(_rule, _set, place) ? change(place, value) : value);
 
     private KeyName ResolveKeyName(object? message)
     {
@@ -179,12 +203,15 @@ internal sealed class EncryptionRule
             return _key;
         }
 
-        if (message is ValueMap record && record.TryGet(_ownerField, out var owner) && owner is long or ulong or string { Length: > 0 })
+        if (message is ValueMap record
+            && record.TryGet(_ownerField, out var owner)
+            && owner is long or ulong or string { Length: > 0 })
         {
             return _key with { Owner = Convert.ToString(owner, CultureInfo.InvariantCulture) };
         }
 
-        throw new FormatException($"The field '{_ownerField}' names the owner of the key, and has no text and no whole number.");
+        throw new FormatException(
+            $"The field '{_ownerField}' names the owner of the key, and has no text and no whole number.");
     }
 
     private byte[] EncryptOrDecrypt(ReadOnlySpan<byte> data, KeyName name, IDataKeys? keys)
@@ -221,7 +248,8 @@ internal sealed class EncryptionRule
         }
         catch (CryptographicException e)
         {
-            throw new FormatException("The data cannot be decrypted: it was changed, or encrypted with another key.", e);
+            throw new FormatException(
+                "The data cannot be decrypted: it was changed, or encrypted with another key.", e);
         }
     }
 }

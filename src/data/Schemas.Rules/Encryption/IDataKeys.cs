@@ -2,18 +2,25 @@ namespace Milena.Schemas.Rules;
 
 /// <summary>Names a data key in the key registry.</summary>
 /// <param name="Kek">The name of the key that encrypts it.</param>
-/// <param name="KmsType">The key service that the rule expects; null if it names none. Likewise <paramref name="KmsKeyId"/>.</param>
+/// <param name="KmsType">
+/// The key service that the rule expects; null if it names none. Likewise <paramref name="KmsKeyId"/>.
+/// </param>
 /// <param name="ExpiryDays">The age at which writers begin a new version; 0 for a key that has only the first.</param>
 internal sealed record KeyName(string Kek, string? KmsType, string? KmsKeyId, string Algorithm, int ExpiryDays)
 {
     /// <summary>The person or other owner whose data the key encrypts; null for the key of a whole subject.</summary>
     public string? Owner { get; init; }
 
-    /// <summary>The version that data was encrypted with; null for the key to write with, which is created if need be.</summary>
+    /// <summary>
+    /// The version that data was encrypted with; null for the key to write with, which is created if need be.
+    /// </summary>
     public int? Version { get; init; }
 }
 
-/// <summary>The data keys of one subject, as far as they were fetched. Rules have no I/O, so their caller fetches keys before they run.</summary>
+/// <summary>
+/// The data keys of one subject, as far as they were fetched. Rules have no I/O, so their caller fetches keys before
+/// they run.
+/// </summary>
 internal interface IDataKeys
 {
     /// <exception cref="FormatException">The key does not exist, or cannot be used.</exception>

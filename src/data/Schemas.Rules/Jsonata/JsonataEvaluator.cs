@@ -41,7 +41,8 @@ internal sealed class JsonataEvaluator
     private readonly object? _root;
 
     /// <summary>
-    /// The input of the first step of a path. A root array is wrapped, so that this step sees one value and only the next sees its items.
+    /// The input of the first step of a path. A root array is wrapped, so that this step sees one value and only the
+    /// next sees its items.
     /// </summary>
     private readonly object? _input;
     private int _depth;
@@ -72,7 +73,9 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    /// <param name="isLast">Whether the node is in tail position. A call is then returned, and the function's caller runs it.</param>
+    /// <param name="isLast">
+    /// Whether the node is in tail position. A call is then returned, and the function's caller runs it.
+    /// </param>
     private object? Evaluate(JsonataNode node, object? input, JsonataScope scope, bool isLast = false)
     {
         if (_depth >= MaxDepth)
@@ -86,12 +89,17 @@ internal sealed class JsonataEvaluator
             throw new JsonataException("The expression takes too long.");
         }
 
-        // The depth limit alone does not protect the stack: functions that call other functions use more of it per level.
+        // The depth limit alone does not protect the stack: functions that call other functions use more of it per
+        // level.
         RuntimeHelpers.EnsureSufficientExecutionStack();
         _depth++;
         var value = node.Kind is JsonataKind.Name or JsonataKind.Path
             ? WalkPath(node, input, scope)
-            : ApplyFilters(node, EvaluateWithoutFilters(node, input, scope, isLast && node is { Filters: [], Group: null, KeepsArray: false }), scope);
+            : ApplyFilters(
+                node,
+                EvaluateWithoutFilters(
+                    node, input, scope, isLast && node is { Filters: [], Group: null, KeepsArray: false }),
+                scope);
         if (node.Group is { } group)
         {
             value = MakeObject(group, value, scope);
@@ -113,7 +121,9 @@ internal sealed class JsonataEvaluator
                 return LookUpVariable(node.Text, input, scope);
             case JsonataKind.Wildcard:
                 var members = new JsonataList();
-                foreach (var member in input is ValueMap map ? [.. map.Values] : GetContextValue(input) as IReadOnlyList<object?> ?? [])
+                foreach (var member in input is ValueMap map
+                    ? [.. map.Values]
+                    : GetContextValue(input) as IReadOnlyList<object?> ?? [])
                 {
                     members.AddAll(member);
                 }
@@ -142,7 +152,9 @@ internal sealed class JsonataEvaluator
                 return bound;
             case JsonataKind.Call:
                 var call = new JsonataCall(
-                    ResolveCalledFunction(node, input, scope), [.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))], GetContextValue(input));
+                    ResolveCalledFunction(node, input, scope),
+                    [.. node.Parts.Skip(1).Select(argument => Evaluate(argument, input, scope))],
+                    GetContextValue(input));
                 return isLast ? call : call.Run();
             case JsonataKind.PartialCall:
                 return BindPartialArguments(
@@ -150,16 +162,17 @@ internal sealed class JsonataEvaluator
                     [.. node.Parts.Skip(1).Select(argument =>
                         argument.Kind == JsonataKind.Placeholder ? argument : Evaluate(argument, input, scope))]);
             case JsonataKind.Lambda:
-                return new JsonataFunction(node.Parameters.Count, Signature: node.Value as JsonataSignature, Code: arguments =>
-                {
-                    var within = new JsonataScope(scope);
-                    for (var i = 0; i < node.Parameters.Count; i++)
+                return new JsonataFunction(
+                    node.Parameters.Count, Signature: node.Value as JsonataSignature, Code: arguments =>
                     {
-                        within.Set(node.Parameters[i], i < arguments.Count ? arguments[i] : Nothing);
-                    }
+                        var within = new JsonataScope(scope);
+                        for (var i = 0; i < node.Parameters.Count; i++)
+                        {
+                            within.Set(node.Parameters[i], i < arguments.Count ? arguments[i] : Nothing);
+                        }
 
-                    return Evaluate(node.Parts[0], input, within, isLast: true);
-                });
+                        return Evaluate(node.Parts[0], input, within, isLast: true);
+                    });
             case JsonataKind.Update:
                 return new JsonataFunction(1, arguments => ApplyTransform(node, arguments[0], scope), UpdateSignature);
             default:
@@ -210,7 +223,9 @@ internal sealed class JsonataEvaluator
     private object? WalkPath(JsonataNode path, object? input, JsonataScope scope)
     {
         var steps = path.Kind == JsonataKind.Path ? path.Parts : [path];
-        var current = steps[0].Kind == JsonataKind.Variable || input is not IReadOnlyList<object?> list ? [input] : list;
+        var current = steps[0].Kind == JsonataKind.Variable || input is not IReadOnlyList<object?> list
+            ? [input]
+            : list;
         for (var i = 0; i < steps.Count && current.Count > 0; i++)
         {
             var step = steps[i];
@@ -392,7 +407,9 @@ internal sealed class JsonataEvaluator
     private ValueMap MakeObject(JsonataNode node, object? input, JsonataScope scope)
     {
         var groups = new OrderedDictionary<string, (JsonataList Items, int Member)>();
-        var items = input == Nothing || input is IReadOnlyList<object?> { Count: 0 } ? [Nothing] : JsonataValues.ListOf(input);
+        var items = input == Nothing || input is IReadOnlyList<object?> { Count: 0 }
+            ? [Nothing]
+            : JsonataValues.ListOf(input);
         foreach (var item in items)
         {
             for (var i = 0; i < node.Parts.Count; i += 2)
@@ -403,7 +420,8 @@ internal sealed class JsonataEvaluator
                     continue;
                 }
 
-                var name = key as string ?? throw new JsonataException($"The key {JsonataText.Of(key)} of an object is no string.");
+                var name = key as string
+                    ?? throw new JsonataException($"The key {JsonataText.Of(key)} of an object is no string.");
                 if (!groups.TryGetValue(name, out var group))
                 {
                     group = ([], i);
@@ -423,7 +441,8 @@ internal sealed class JsonataEvaluator
         var result = new ValueMap();
         foreach (var (name, (group, member)) in groups)
         {
-            var value = Evaluate(node.Parts[member + 1], group.Count == 0 ? Nothing : JsonataValues.Collapse(group), scope);
+            var value = Evaluate(
+                node.Parts[member + 1], group.Count == 0 ? Nothing : JsonataValues.Collapse(group), scope);
             if (value != Nothing)
             {
                 result[name] = value;
@@ -435,7 +454,8 @@ internal sealed class JsonataEvaluator
 
     private JsonataList SortByTerms(JsonataNode node, IReadOnlyList<object?> items, JsonataScope scope)
     {
-        var keyed = items.Select(item => (Item: item, Keys: node.Parts.Select(term => Evaluate(term, item, scope)).ToArray())).ToList();
+        var keyed = items.Select(
+            item => (Item: item, Keys: node.Parts.Select(term => Evaluate(term, item, scope)).ToArray())).ToList();
         var sorted = new JsonataList();
         sorted.AddRange(JsonataValues.Sort(keyed, (left, right) =>
         {
@@ -465,7 +485,8 @@ internal sealed class JsonataEvaluator
                 return -1;
             }
 
-            var areComparable = (left is string && right is string) || (ValueOrder.IsNumber(left) && ValueOrder.IsNumber(right));
+            var areComparable = (left is string && right is string)
+                || (ValueOrder.IsNumber(left) && ValueOrder.IsNumber(right));
             if (!areComparable)
             {
                 throw new JsonataException("Only numbers can be sorted among numbers, and strings among strings.");
@@ -493,7 +514,9 @@ internal sealed class JsonataEvaluator
                 place[name] = JsonataValues.Copy(member);
             }
 
-            foreach (var name in node.Parts.Count > 2 ? JsonataValues.ListOf(Evaluate(node.Parts[2], place, scope)) : [])
+            foreach (var name in node.Parts.Count > 2
+                ? JsonataValues.ListOf(Evaluate(node.Parts[2], place, scope))
+                : [])
             {
                 place.Remove(name as string ?? throw new JsonataException("What a transform deletes is no name."));
             }
@@ -504,7 +527,8 @@ internal sealed class JsonataEvaluator
 
     private JsonataFunction ResolveCalledFunction(JsonataNode call, object? input, JsonataScope scope) =>
         Evaluate(call.Parts[0], input, scope) as JsonataFunction
-        ?? throw new JsonataException($"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
+        ?? throw new JsonataException(
+            $"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
 
     private static JsonataFunction BindPartialArguments(JsonataFunction function, IReadOnlyList<object?> known)
     {
@@ -523,7 +547,9 @@ internal sealed class JsonataEvaluator
 
     private object? ApplyOperator(JsonataNode node, object? input, JsonataScope scope)
     {
-        var left = node.Text == "~>" && node.Parts[1].Kind == JsonataKind.Call ? null : Evaluate(node.Parts[0], input, scope);
+        var left = node.Text == "~>" && node.Parts[1].Kind == JsonataKind.Call
+            ? null
+            : Evaluate(node.Parts[0], input, scope);
         switch (node.Text)
         {
             case "and":
@@ -536,7 +562,13 @@ internal sealed class JsonataEvaluator
                 return left != Nothing ? left : Evaluate(node.Parts[1], input, scope);
             case "~>" when node.Parts[1].Kind == JsonataKind.Call:
                 // The left operand becomes the call's first argument.
-                return Evaluate(node.Parts[1] with { Parts = [node.Parts[1].Parts[0], node.Parts[0], .. node.Parts[1].Parts.Skip(1)] }, input, scope);
+                return Evaluate(
+                    node.Parts[1] with
+                    {
+                        Parts = [node.Parts[1].Parts[0], node.Parts[0], .. node.Parts[1].Parts.Skip(1)],
+                    },
+                    input,
+                    scope);
             case "~>":
                 var function = Evaluate(node.Parts[1], input, scope) as JsonataFunction
                     ?? throw new JsonataException("Behind '~>' stands no function.");

@@ -7,7 +7,8 @@ namespace Milena.Schemas.Rules;
 /// <param name="Takes">The number of its parameters.</param>
 /// <param name="Code">May return a <see cref="JsonataCall"/>, a tail call that the caller then runs.</param>
 /// <param name="Signature">Null if it takes any arguments.</param>
-internal sealed record JsonataFunction(int Takes, Func<IReadOnlyList<object?>, object?> Code, JsonataSignature? Signature = null)
+internal sealed record JsonataFunction(
+    int Takes, Func<IReadOnlyList<object?>, object?> Code, JsonataSignature? Signature = null)
 {
     /// <summary>Names the function in errors.</summary>
     public string Name { get; init; } = "A function";
@@ -15,19 +16,25 @@ internal sealed record JsonataFunction(int Takes, Func<IReadOnlyList<object?>, o
     /// <summary>Set if the function is a regular expression.</summary>
     public RegularExpression? Pattern { get; init; }
 
-    public object? Apply(IReadOnlyList<object?> arguments) => new JsonataCall(this, arguments, JsonataValues.Nothing).Run();
+    public object? Apply(IReadOnlyList<object?> arguments) =>
+        new JsonataCall(this, arguments, JsonataValues.Nothing).Run();
 
-    /// <summary>Calls the function as <c>$map</c> and similar functions do: with only as many arguments as it has parameters.</summary>
+    /// <summary>
+    /// Calls the function as <c>$map</c> and similar functions do: with only as many arguments as it has parameters.
+    /// </summary>
     public object? Call(params IReadOnlyList<object?> arguments) => Apply([.. arguments.Take(Math.Max(1, Takes))]);
 }
 
-/// <summary>A pending call. A function that ends with a call returns it, so that tail recursion needs no stack.</summary>
+/// <summary>
+/// A pending call. A function that ends with a call returns it, so that tail recursion needs no stack.
+/// </summary>
 /// <param name="Context">The context value, which replaces an omitted argument if the signature allows that.</param>
 internal sealed record JsonataCall(JsonataFunction Function, IReadOnlyList<object?> Arguments, object? Context)
 {
     public object? Run()
     {
-        // Check the stack here too: composed functions, as from '~>', call each other without passing through the evaluator.
+        // Check the stack here too: composed functions, as from '~>', call each other without passing through the
+        // evaluator.
         RuntimeHelpers.EnsureSufficientExecutionStack();
         object? result = this;
         while (result is JsonataCall(var function, var arguments, var context) call)
@@ -50,10 +57,14 @@ internal sealed record JsonataCall(JsonataFunction Function, IReadOnlyList<objec
 /// <summary>A built-in function of JSONata.</summary>
 /// <param name="Signature">In the notation of <see cref="JsonataSignature"/>.</param>
 /// <param name="Apply">
-/// Gets a value or <see cref="JsonataValues.Nothing"/> for each parameter. Returns null to refuse them; JSON's null is <see cref="Null"/>.
+/// Gets a value or <see cref="JsonataValues.Nothing"/> for each parameter. Returns null to refuse them; JSON's null is
+/// <see cref="Null"/>.
 /// </param>
-/// <param name="TakesNothing">Whether the function runs even if its first argument is missing. If not, the result is then missing too.</param>
-internal sealed record JsonataBuiltIn(string Signature, Func<IReadOnlyList<object?>, object?> Apply, bool TakesNothing = false)
+/// <param name="TakesNothing">
+/// Whether the function runs even if its first argument is missing. If not, the result is then missing too.
+/// </param>
+internal sealed record JsonataBuiltIn(
+    string Signature, Func<IReadOnlyList<object?>, object?> Apply, bool TakesNothing = false)
 {
     public static object Null { get; } = new();
 }

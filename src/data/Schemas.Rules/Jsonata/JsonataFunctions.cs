@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Finds JSONata's built-in functions. Those on lists and objects are defined here, the others in their own classes.</summary>
+/// <summary>
+/// Finds JSONata's built-in functions. Those on lists and objects are defined here, the others in their own classes.
+/// </summary>
 internal static class JsonataFunctions
 {
     private static readonly object Nothing = JsonataValues.Nothing;
@@ -26,25 +28,47 @@ internal static class JsonataFunctions
         ["append"] = new("xx", static a => AppendLists(a[0], a[1]), TakesNothing: true),
         ["reverse"] = new("a", static a => JsonataList.Array(GetInputItems(a).Reverse())),
         ["shuffle"] = new("a", static a => JsonataList.Array(GetInputItems(a).Shuffle())),
-        ["distinct"] = new("x", static a => a[0] is IReadOnlyList<object?> list ? JsonataList.Array(list.Distinct(ValueMap.ByValue)) : WrapNull(a[0])),
+        ["distinct"] = new(
+            "x",
+            static a => a[0] is IReadOnlyList<object?> list
+                ? JsonataList.Array(list.Distinct(ValueMap.ByValue))
+                : WrapNull(a[0])),
         ["zip"] = new("a+", ZipLists, TakesNothing: true),
         ["sort"] = new("af?", static a => SortItems(GetInputItems(a), a[1] as JsonataFunction)),
-        ["keys"] = new("x-", static a => JsonataList.Found(GetInputItems(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
-        ["lookup"] = new("x-s", static a => WrapNull(a[1] is string name ? JsonataEvaluator.Find(name, a[0]) : Nothing)),
+        ["keys"] = new(
+            "x-",
+            static a => JsonataList.Found(GetInputItems(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
+        ["lookup"] = new(
+            "x-s", static a => WrapNull(a[1] is string name ? JsonataEvaluator.Find(name, a[0]) : Nothing)),
         ["spread"] = new("x-", static a => WrapNull(SpreadMembers(a[0]))),
         ["merge"] = new("a<o>", static a => CreateObject(GetInputItems(a).SelectMany(map => (ValueMap)map!))),
-        ["map"] = new("af", static a => JsonataList.Found(GetInputItems(a).Select((item, i) => InvokeCallback(a, item, (long)i)).Where(value => value != Nothing))),
-        ["filter"] = new("af", static a => JsonataList.Found(GetInputItems(a).Where((item, i) => JsonataValues.IsTrue(InvokeCallback(a, item, (long)i))))),
+        ["map"] = new(
+            "af",
+            static a => JsonataList.Found(
+                GetInputItems(a)
+                    .Select((item, i) => InvokeCallback(a, item, (long)i))
+                    .Where(value => value != Nothing))),
+        ["filter"] = new(
+            "af",
+            static a => JsonataList.Found(
+                GetInputItems(a).Where((item, i) => JsonataValues.IsTrue(InvokeCallback(a, item, (long)i))))),
         ["single"] = new("af?", FindSingleItem),
         ["reduce"] = new("afx?", ReduceItems),
         ["each"] = new("o-f", static a =>
-            JsonataList.Found(((ValueMap)a[0]!).Select(member => InvokeCallback(a, member.Value, member.Key)).Where(value => value != Nothing))),
+            JsonataList.Found(
+                ((ValueMap)a[0]!)
+                    .Select(member => InvokeCallback(a, member.Value, member.Key))
+                    .Where(value => value != Nothing))),
         ["sift"] = new("o-f", FilterMembers),
-        ["error"] = new("s?", static a => throw new JsonataException(a[0] as string ?? "$error() function evaluated"), TakesNothing: true),
+        ["error"] = new(
+            "s?",
+            static a => throw new JsonataException(a[0] as string ?? "$error() function evaluated"),
+            TakesNothing: true),
         ["assert"] = new("bs?", static a => AssertCondition(a[0], a[1] as string), TakesNothing: true),
     };
 
-    private static readonly Dictionary<string, JsonataFunction> All = General.Concat(JsonataStrings.Functions).Concat(JsonataNumbers.Functions)
+    private static readonly Dictionary<string, JsonataFunction> All = General.Concat(JsonataStrings.Functions)
+        .Concat(JsonataNumbers.Functions)
         .ToDictionary(function => function.Key, function => CreateFunction(function.Key, function.Value));
 
     /// <returns>Null if there is no such function.</returns>
@@ -71,7 +95,8 @@ internal static class JsonataFunctions
             try
             {
                 var result = function.Apply(arguments)
-                    ?? throw new JsonataCall(All[name], [.. arguments.Where(argument => argument != Nothing)], Nothing).Rejected();
+                    ?? throw new JsonataCall(All[name], [.. arguments.Where(argument => argument != Nothing)], Nothing)
+                        .Rejected();
                 return result == JsonataBuiltIn.Null ? null : result;
             }
             catch (Exception e) when (e is ArithmeticException or ArgumentException or FormatException)
@@ -107,7 +132,8 @@ internal static class JsonataFunctions
     private static object FilterMembers(IReadOnlyList<object?> arguments)
     {
         var members = (ValueMap)arguments[0]!;
-        var matching = CreateObject(members.Where(member => JsonataValues.IsTrue(InvokeCallback(arguments, member.Value, member.Key))));
+        var matching = CreateObject(
+            members.Where(member => JsonataValues.IsTrue(InvokeCallback(arguments, member.Value, member.Key))));
         return matching.Count > 0 ? matching : Nothing;
     }
 
@@ -161,7 +187,8 @@ internal static class JsonataFunctions
     }
 
     /// <summary>The items of the first argument.</summary>
-    private static IReadOnlyList<object?> GetInputItems(IReadOnlyList<object?> arguments) => JsonataValues.ListOf(arguments[0]);
+    private static IReadOnlyList<object?> GetInputItems(IReadOnlyList<object?> arguments) =>
+        JsonataValues.ListOf(arguments[0]);
 
     /// <summary>Calls the callback (the second argument) for one item or member of the first argument.</summary>
     private static object? InvokeCallback(IReadOnlyList<object?> arguments, object? value, object key) =>
@@ -185,7 +212,8 @@ internal static class JsonataFunctions
         return value switch
         {
             ValueMap map => JsonataList.Found(map.Select(CreateSingleMemberObject)),
-            IReadOnlyList<object?> { Count: > 0 } list => JsonataList.Array(list.SelectMany(item => JsonataValues.ListOf(SpreadMembers(item)))),
+            IReadOnlyList<object?> { Count: > 0 } list =>
+                JsonataList.Array(list.SelectMany(item => JsonataValues.ListOf(SpreadMembers(item)))),
             IReadOnlyList<object?> => Nothing,
             _ => value,
         };
@@ -199,10 +227,15 @@ internal static class JsonataFunctions
 
     private static object WrapNull(object? value) => value ?? JsonataBuiltIn.Null;
 
-    /// <param name="isBehind">Returns true if its first argument belongs after its second. Null for the natural order of numbers or strings.</param>
+    /// <param name="isBehind">
+    /// Returns true if its first argument belongs after its second. Null for the natural order of numbers or strings.
+    /// </param>
     private static JsonataList SortItems(IReadOnlyList<object?> items, JsonataFunction? isBehind)
     {
-        if (isBehind is null && items.Count > 1 && !items.All(ValueOrder.IsNumber) && !items.All(item => item is string))
+        if (isBehind is null
+            && items.Count > 1
+            && !items.All(ValueOrder.IsNumber)
+            && !items.All(item => item is string))
         {
             throw new JsonataException("'$sort' takes numbers or strings, or a function that compares.");
         }

@@ -22,8 +22,8 @@ internal enum JsonataTokenKind
 internal readonly record struct JsonataToken(JsonataTokenKind Kind, string Text, int At, object? Value = null);
 
 /// <summary>
-/// Splits a JSONata expression into tokens. It reads one at a time, because only the parser knows what a slash means: division after a value, and
-/// otherwise the start of a regular expression.
+/// Splits a JSONata expression into tokens. It reads one at a time, because only the parser knows what a slash means:
+/// division after a value, and otherwise the start of a regular expression.
 /// </summary>
 internal sealed class JsonataLexer(string text)
 {
@@ -81,7 +81,9 @@ internal sealed class JsonataLexer(string text)
             return new JsonataToken(JsonataTokenKind.Sign, first.ToString(), start);
         }
 
-        while (_at < text.Length && !char.IsWhiteSpace(text[_at]) && !".[]{}(),@#;:?+-*/%|=<>^&~!`\"'".Contains(text[_at], StringComparison.Ordinal))
+        while (_at < text.Length
+            && !char.IsWhiteSpace(text[_at])
+            && !".[]{}(),@#;:?+-*/%|=<>^&~!`\"'".Contains(text[_at], StringComparison.Ordinal))
         {
             _at++;
         }
@@ -101,7 +103,8 @@ internal sealed class JsonataLexer(string text)
     public JsonataSignature ReadSignature(int start)
     {
         _at = JsonataSignature.FindClosingBracket(text, start) + 1;
-        return new JsonataSignature(string.Concat(text[(start + 1)..(_at - 1)].Where(character => !char.IsWhiteSpace(character))));
+        return new JsonataSignature(
+            string.Concat(text[(start + 1)..(_at - 1)].Where(character => !char.IsWhiteSpace(character))));
     }
 
     private void SkipSpace()
@@ -135,7 +138,8 @@ internal sealed class JsonataLexer(string text)
         }
 
         var digits = text[start.._at];
-        if (!double.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
+        if (!double.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            || !double.IsFinite(number))
         {
             throw CreateSyntaxError(start, $"'{digits}' is no number");
         }
@@ -201,7 +205,11 @@ internal sealed class JsonataLexer(string text)
                 'r' => '\r',
                 't' => '\t',
                 'u' when _at + 4 < text.Length
-                    && ushort.TryParse(text.AsSpan(_at + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) =>
+                    && ushort.TryParse(
+                        text.AsSpan(_at + 1, 4),
+                        NumberStyles.AllowHexSpecifier,
+                        CultureInfo.InvariantCulture,
+                        out var code) =>
                         (char)code,
                 _ => throw CreateSyntaxError(_at, $"'\\{escape}' is no escape"),
             });
@@ -214,5 +222,6 @@ internal sealed class JsonataLexer(string text)
         throw CreateSyntaxError(start, "a string has no end");
     }
 
-    private static JsonataException CreateSyntaxError(int at, string problem) => new($"The expression is no JSONata: {problem}, at character {at + 1}.");
+    private static JsonataException CreateSyntaxError(int at, string problem) =>
+        new($"The expression is no JSONata: {problem}, at character {at + 1}.");
 }

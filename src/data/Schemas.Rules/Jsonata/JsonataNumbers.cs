@@ -23,7 +23,8 @@ internal static partial class JsonataNumbers
         ["ceil"] = CreateNumericFunction("n-", static (x, _) => Math.Ceiling(x)),
         ["sqrt"] = CreateNumericFunction("n-", static (x, _) => Math.Sqrt(x)),
         ["power"] = CreateNumericFunction("n-n", static (x, y) => Math.Pow(x, y ?? double.NaN)),
-        ["round"] = CreateNumericFunction("n-n?", static (x, digits) => RoundHalfToEven(x, (int)Math.Clamp(digits ?? 0, -1000, 1000))),
+        ["round"] = CreateNumericFunction(
+            "n-n?", static (x, digits) => RoundHalfToEven(x, (int)Math.Clamp(digits ?? 0, -1000, 1000))),
         ["random"] = new("", static _ => Random.Shared.NextDouble()),
         ["formatBase"] = new("n-n?", static args => FormatInBase(args[0], args[1])),
         ["sum"] = CreateAggregateFunction(static numbers => numbers.Sum()),
@@ -32,7 +33,10 @@ internal static partial class JsonataNumbers
         ["average"] = CreateAggregateFunction(static numbers => numbers.Average()),
         ["now"] = new("", static _ => Format(DateTimeOffset.UtcNow)),
         ["millis"] = new("", static _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
-        ["fromMillis"] = new("n-", static args => Format(DateTimeOffset.FromUnixTimeMilliseconds((long)JsonataValues.NumberOf(args[0])!.Value))),
+        ["fromMillis"] = new(
+            "n-",
+            static args =>
+                Format(DateTimeOffset.FromUnixTimeMilliseconds((long)JsonataValues.NumberOf(args[0])!.Value))),
         ["toMillis"] = new("s-", static args => ParseUnixMilliseconds(args[0])),
     };
 
@@ -73,7 +77,8 @@ internal static partial class JsonataNumbers
         return time.ToUnixTimeMilliseconds();
     }
 
-    private static string Format(DateTimeOffset time) => time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    private static string Format(DateTimeOffset time) =>
+        time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     private static double? ParseNumber(string text) => text switch
     {
@@ -85,16 +90,21 @@ internal static partial class JsonataNumbers
     };
 
     private static double ParseDigits(string digits, int radix) =>
-        digits.Aggregate(0.0, (number, digit) => (number * radix) + Digits.IndexOf(digit, StringComparison.OrdinalIgnoreCase));
+        digits.Aggregate(
+            0.0, (number, digit) => (number * radix) + Digits.IndexOf(digit, StringComparison.OrdinalIgnoreCase));
 
     private static JsonataBuiltIn CreateNumericFunction(string signature, Func<double, double?, double> apply) => new(
-        signature, args => JsonataValues.Simplify(apply(JsonataValues.NumberOf(args[0])!.Value, JsonataValues.NumberOf(args.ElementAtOrDefault(1)))));
+        signature,
+        args => JsonataValues.Simplify(
+            apply(JsonataValues.NumberOf(args[0])!.Value, JsonataValues.NumberOf(args.ElementAtOrDefault(1)))));
 
     private static JsonataBuiltIn CreateAggregateFunction(Func<IEnumerable<double?>, double?> apply) => new(
         "a<n>", args => apply(JsonataValues.ListOf(args[0]).Select(JsonataValues.NumberOf)) is { } result
             ? JsonataValues.Simplify(result) : JsonataValues.Nothing);
 
-    /// <summary>Rounds half to even. The point is moved in the decimal text, because a multiplication would itself round.</summary>
+    /// <summary>
+    /// Rounds half to even. The point is moved in the decimal text, because a multiplication would itself round.
+    /// </summary>
     private static double RoundHalfToEven(double number, int digits)
     {
         var shifted = Shift(number, digits);
@@ -103,7 +113,9 @@ internal static partial class JsonataNumbers
         static double Shift(double number, int digits)
         {
             var (mantissa, exponent) = JsonataText.Scientific(number);
-            return double.Parse(string.Create(CultureInfo.InvariantCulture, $"{mantissa}e{exponent + digits}"), CultureInfo.InvariantCulture);
+            return double.Parse(
+                string.Create(CultureInfo.InvariantCulture, $"{mantissa}e{exponent + digits}"),
+                CultureInfo.InvariantCulture);
         }
     }
 
@@ -111,6 +123,7 @@ internal static partial class JsonataNumbers
     private static partial Regex Number();
 
     /// <summary>An ISO 8601 time, which may end after the year, the month, the day or the seconds.</summary>
-    [GeneratedRegex(@"\A[0-9]{4}(?:-[0-9]{2}(?:-[0-9]{2}(?:T[0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?(?:Z|[-+][0-9]{2}:?[0-9]{2})?)?)?\z")]
+    [GeneratedRegex(
+        @"\A[0-9]{4}(?:-[0-9]{2}(?:-[0-9]{2}(?:T[0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?(?:Z|[-+][0-9]{2}:?[0-9]{2})?)?)?\z")]
     private static partial Regex Time();
 }

@@ -1,6 +1,9 @@
 namespace Milena.Schemas.Rules;
 
-/// <summary>The binary operators of JSONata. If an operand is missing, so is the result of arithmetic and of ordering comparisons.</summary>
+/// <summary>
+/// The binary operators of JSONata. If an operand is missing, so is the result of arithmetic and of ordering
+/// comparisons.
+/// </summary>
 internal static class JsonataOperators
 {
     private const int MaxRange = 1_000_000;
@@ -22,7 +25,12 @@ internal static class JsonataOperators
             case "in":
                 return !isMissing && JsonataValues.ListOf(right).Any(item => JsonataValues.AreEqual(left, item));
             case "<" or "<=" or ">" or ">=":
-                RequireOperandTypes(sign, left, right, static value => value is string || ValueOrder.IsNumber(value), "numbers or strings");
+                RequireOperandTypes(
+                    sign,
+                    left,
+                    right,
+                    static value => value is string || ValueOrder.IsNumber(value),
+                    "numbers or strings");
                 return isMissing ? JsonataValues.Nothing : CompareOperands(sign, left, right);
             default:
                 RequireOperandTypes(sign, left, right, ValueOrder.IsNumber, "numbers");
@@ -35,7 +43,8 @@ internal static class JsonataOperators
         }
     }
 
-    private static void RequireOperandTypes(string sign, object? left, object? right, Func<object?, bool> isValid, string what)
+    private static void RequireOperandTypes(
+        string sign, object? left, object? right, Func<object?, bool> isValid, string what)
     {
         if ((left != JsonataValues.Nothing && !isValid(left)) || (right != JsonataValues.Nothing && !isValid(right)))
         {
@@ -75,7 +84,8 @@ internal static class JsonataOperators
 
         var x = JsonataValues.NumberOf(left)!.Value;
         var y = JsonataValues.NumberOf(right)!.Value;
-        return JsonataValues.Simplify(sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y });
+        return JsonataValues.Simplify(
+            sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y });
     }
 
     private static JsonataList CreateRange(object? from, object? to)

@@ -67,7 +67,8 @@ internal sealed class JsonataParser
         return node;
     }
 
-    private JsonataException CreateUnexpectedTokenError() => new($"The expression is no JSONata: '{_token.Text}' is not expected at character {_token.At + 1}.");
+    private JsonataException CreateUnexpectedTokenError() =>
+        new($"The expression is no JSONata: '{_token.Text}' is not expected at character {_token.At + 1}.");
 
     private bool IsNext(string sign) => _token.Kind == JsonataTokenKind.Sign && _token.Text == sign;
 
@@ -86,7 +87,8 @@ internal sealed class JsonataParser
     {
         if (!TryReadSign(sign, afterValue))
         {
-            throw new JsonataException($"The expression is no JSONata: '{sign}' is missing before '{_token.Text}', at character {_token.At + 1}.");
+            throw new JsonataException(
+                $"The expression is no JSONata: '{sign}' is missing before '{_token.Text}', at character {_token.At + 1}.");
         }
     }
 
@@ -124,7 +126,8 @@ internal sealed class JsonataParser
             {
                 JsonataTokenKind.Variable => new JsonataNode(JsonataKind.Variable, token.Text),
                 JsonataTokenKind.Name when token.Text is "function" or "λ" && IsNext("(") => ReadLambda(),
-                JsonataTokenKind.Name when token.Text is "true" or "false" => new JsonataNode(JsonataKind.Literal) { Value = token.Text == "true" },
+                JsonataTokenKind.Name when token.Text is "true" or "false" =>
+                    new JsonataNode(JsonataKind.Literal) { Value = token.Text == "true" },
                 JsonataTokenKind.Name when token.Text == "null" => new JsonataNode(JsonataKind.Literal),
                 JsonataTokenKind.Name => new JsonataNode(JsonataKind.Name, token.Text),
                 JsonataTokenKind.End => throw new JsonataException("The expression is no JSONata: it ends too early."),
@@ -169,7 +172,8 @@ internal sealed class JsonataParser
             case "%":
                 throw new JsonataException("The parent operator '%' is not supported.");
             default:
-                throw new JsonataException($"The expression is no JSONata: '{token.Text}' is not expected at character {token.At + 1}.");
+                throw new JsonataException(
+                    $"The expression is no JSONata: '{token.Text}' is not expected at character {token.At + 1}.");
         }
     }
 
@@ -253,7 +257,9 @@ internal sealed class JsonataParser
             case "(":
                 var arguments = ReadList(")", ",");
                 return new JsonataNode(
-                    arguments.Exists(argument => argument.Kind == JsonataKind.Placeholder) ? JsonataKind.PartialCall : JsonataKind.Call,
+                    arguments.Exists(argument => argument.Kind == JsonataKind.Placeholder)
+                        ? JsonataKind.PartialCall
+                        : JsonataKind.Call,
                     "", [left, .. arguments]);
             case "{":
                 if (left.Group is not null)
@@ -287,9 +293,11 @@ internal sealed class JsonataParser
     /// <summary>Appends a step to a path, so that <c>a.b.c</c> becomes one flat list of steps.</summary>
     private static JsonataNode AppendPathStep(JsonataNode left, JsonataNode right)
     {
-        if (Array.Exists([left, right], step => step is { Kind: JsonataKind.Literal, Value: not (string or JsonataFunction) }))
+        if (Array.Exists(
+            [left, right], step => step is { Kind: JsonataKind.Literal, Value: not (string or JsonataFunction) }))
         {
-            throw new JsonataException("The expression is no JSONata: a number, a boolean or null cannot be a step of a path.");
+            throw new JsonataException(
+                "The expression is no JSONata: a number, a boolean or null cannot be a step of a path.");
         }
 
         var earlierSteps = left is { Kind: JsonataKind.Path, Group: null } ? left.Parts : [ToPathStep(left)];
@@ -301,7 +309,9 @@ internal sealed class JsonataParser
 
     /// <summary>In a path, a string literal is a field name.</summary>
     private static JsonataNode ToPathStep(JsonataNode node) =>
-        node is { Kind: JsonataKind.Literal, Value: string name } ? node with { Kind = JsonataKind.Name, Text = name } : node;
+        node is { Kind: JsonataKind.Literal, Value: string name }
+            ? node with { Kind = JsonataKind.Name, Text = name }
+            : node;
 
     private JsonataNode ReadFilter(JsonataNode left)
     {
@@ -317,10 +327,18 @@ internal sealed class JsonataParser
             throw new JsonataException("The expression is no JSONata: a filter may not stand behind a group.");
         }
 
-        // In a path, the filter belongs to the last step: it is applied separately to that step's results for each input item.
+        // In a path, the filter belongs to the last step: it is applied separately to that step's results for each
+        // input item.
         if (left.Kind == JsonataKind.Path)
         {
-            return left with { Parts = [.. left.Parts.SkipLast(1), left.Parts[^1] with { Filters = [.. left.Parts[^1].Filters, filter] }] };
+            return left with
+            {
+                Parts =
+                [
+                    .. left.Parts.SkipLast(1),
+                    left.Parts[^1] with { Filters = [.. left.Parts[^1].Filters, filter] },
+                ],
+            };
         }
 
         return left with { Filters = [.. left.Filters, filter] };
@@ -345,7 +363,10 @@ internal sealed class JsonataParser
         while (TryReadSign(","));
         RequireSign(")", afterValue: true);
         var sort = new JsonataNode(JsonataKind.Sort, "", terms) { Descending = descending };
-        return new JsonataNode(JsonataKind.Path, "", left is { Kind: JsonataKind.Path, Group: null } ? [.. left.Parts, sort] : [left, sort])
+        return new JsonataNode(
+            JsonataKind.Path,
+            "",
+            left is { Kind: JsonataKind.Path, Group: null } ? [.. left.Parts, sort] : [left, sort])
         {
             KeepsArray = left.KeepsArray
         };

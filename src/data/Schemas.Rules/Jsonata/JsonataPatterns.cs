@@ -3,7 +3,9 @@ using Milena.Patterns;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>JSONata's regular expressions, and the custom matcher functions that an expression may use instead.</summary>
+/// <summary>
+/// JSONata's regular expressions, and the custom matcher functions that an expression may use instead.
+/// </summary>
 internal static class JsonataPatterns
 {
     private static readonly object Nothing = JsonataValues.Nothing;
@@ -14,8 +16,13 @@ internal static class JsonataPatterns
     {
         try
         {
-            var regex = new RegularExpression(flags.Length > 0 ? $"(?{flags}){pattern}" : pattern, RegexDialect.JavaScript);
-            return new JsonataFunction(1, arguments => arguments is [string text, ..] ? DescribeNextMatch(FindMatches(text, regex).GetEnumerator()) : Nothing)
+            var regex =
+                new RegularExpression(flags.Length > 0 ? $"(?{flags}){pattern}" : pattern, RegexDialect.JavaScript);
+            return new JsonataFunction(
+                1,
+                arguments => arguments is [string text, ..]
+                    ? DescribeNextMatch(FindMatches(text, regex).GetEnumerator())
+                    : Nothing)
             {
                 Pattern = regex,
             };
@@ -107,7 +114,8 @@ internal static class JsonataPatterns
             RuleBudget.Spend(match.Groups.Count);
             RuleBudget.CheckTime();
             var end = match.Index + match.Length;
-            yield return new JsonataMatch(match.Value, match.Index, end, [.. match.Groups.Values.Skip(1).Select(group => group.Value)]);
+            yield return new JsonataMatch(
+                match.Value, match.Index, end, [.. match.Groups.Values.Skip(1).Select(group => group.Value)]);
             if (end == text.Length)
             {
                 break;
@@ -122,7 +130,8 @@ internal static class JsonataPatterns
 
     private static IEnumerable<JsonataMatch> FindMatches(string text, string part)
     {
-        for (var at = text.IndexOf(part, StringComparison.Ordinal); at >= 0; at = text.IndexOf(part, at + part.Length, StringComparison.Ordinal))
+        for (var at = text.IndexOf(part, StringComparison.Ordinal); at >= 0; at = text.IndexOf(
+            part, at + part.Length, StringComparison.Ordinal))
         {
             RuleBudget.Spend();
             yield return new JsonataMatch(part, at, at + part.Length, []);
@@ -134,7 +143,8 @@ internal static class JsonataPatterns
         var found = matcher.Apply([text]);
         while (found != Nothing)
         {
-            if ((Member(found, "match"), Member(found, "start"), Member(found, "end")) is not (string match, long start, long end))
+            if ((Member(found, "match"), Member(found, "start"), Member(found, "end"))
+                is not (string match, long start, long end))
             {
                 throw NoMatch();
             }
@@ -146,12 +156,16 @@ internal static class JsonataPatterns
             found = findNext.Apply([]);
         }
 
-        static object? Member(object? value, string name) => value is ValueMap map && map.TryGet(name, out var member) ? member : Nothing;
+        static object? Member(object? value, string name) =>
+            value is ValueMap map && map.TryGet(name, out var member) ? member : Nothing;
 
-        static JsonataException NoMatch() => new("A function that stands for a pattern must give an object with match, start, end, groups and next.");
+        static JsonataException NoMatch() =>
+            new("A function that stands for a pattern must give an object with match, start, end, groups and next.");
     }
 
-    /// <summary>Expands a replacement template: <c>$1</c> is a group, <c>$0</c> the whole match, and <c>$$</c> a dollar sign.</summary>
+    /// <summary>
+    /// Expands a replacement template: <c>$1</c> is a group, <c>$0</c> the whole match, and <c>$$</c> a dollar sign.
+    /// </summary>
     private static string ExpandTemplate(string with, JsonataMatch match)
     {
         var result = new StringBuilder();
@@ -166,7 +180,10 @@ internal static class JsonataPatterns
             i++;
             var group = with[i] == '$' ? -1 : with[i] - '0';
             // Further digits belong to the group number as long as such a group exists.
-            while (group > 0 && i + 1 < with.Length && char.IsAsciiDigit(with[i + 1]) && (group * 10) + with[i + 1] - '0' <= match.Groups.Count)
+            while (group > 0
+                && i + 1 < with.Length
+                && char.IsAsciiDigit(with[i + 1])
+                && (group * 10) + with[i + 1] - '0' <= match.Groups.Count)
             {
                 group = (group * 10) + with[++i] - '0';
             }
@@ -189,8 +206,8 @@ internal static class JsonataPatterns
 internal sealed record JsonataMatch(string Text, int Start, int End, IReadOnlyList<object?> Groups)
 {
     /// <summary>
-    /// The match as an object. <c>$match</c> reports the position as <c>index</c>; a regular expression that is called as a function reports
-    /// <c>start</c> and <c>end</c>.
+    /// The match as an object. <c>$match</c> reports the position as <c>index</c>; a regular expression that is called
+    /// as a function reports <c>start</c> and <c>end</c>.
     /// </summary>
     public ValueMap Describe(bool withIndex, bool withRange)
     {

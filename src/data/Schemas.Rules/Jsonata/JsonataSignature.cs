@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>The types of a function's parameters, as in <c>s-nn?:s</c>. Built-in functions and lambdas use the same notation.</summary>
+/// <summary>
+/// The types of a function's parameters, as in <c>s-nn?:s</c>. Built-in functions and lambdas use the same notation.
+/// </summary>
 internal sealed class JsonataSignature
 {
     private static readonly object Nothing = JsonataValues.Nothing;
@@ -28,7 +30,10 @@ internal sealed class JsonataSignature
                     _parameters[^1] = _parameters[^1] with { Options = _parameters[^1].Options + sign };
                     break;
                 case '<' when _parameters is [.., { Types: "a" or "f" } last]:
-                    _parameters[^1] = last with { Items = last.Types == "a" && at > start ? ExpandTypeSymbol(text[start..at]) : null };
+                    _parameters[^1] = last with
+                    {
+                        Items = last.Types == "a" && at > start ? ExpandTypeSymbol(text[start..at]) : null,
+                    };
                     break;
                 case '(' when !text[start..at].Contains('<', StringComparison.Ordinal):
                     _parameters.Add(new Parameter(text[start..at]));
@@ -60,8 +65,8 @@ internal sealed class JsonataSignature
     }
 
     /// <summary>
-    /// Assigns the arguments to the parameters. An omitted argument becomes the context value or Nothing, and a single value for an array parameter
-    /// is wrapped in an array.
+    /// Assigns the arguments to the parameters. An omitted argument becomes the context value or Nothing, and a single
+    /// value for an array parameter is wrapped in an array.
     /// </summary>
     /// <returns>Null if the arguments do not fit.</returns>
     public List<object?>? BindArguments(IReadOnlyList<object?> given, object? context)
@@ -79,7 +84,8 @@ internal sealed class JsonataSignature
             var takesContext = parameter.Has('-');
             if (count == 0 && !takesContext && next < given.Count)
             {
-                // As in JSONata's own engine, later arguments shift left into the place of an omitted optional argument.
+                // As in JSONata's own engine, later arguments shift left into the place of an omitted optional
+                // argument.
                 continue;
             }
 
@@ -91,13 +97,16 @@ internal sealed class JsonataSignature
                 {
                     value = given[next++];
                 }
-                 var hasUnfitContext = count == 0 && value != Nothing && !parameter.Takes(value);
+                var hasUnfitContext = count == 0 && value != Nothing && !parameter.Takes(value);
                 if (hasUnfitContext || !parameter.TakesItemsOf(value))
                 {
                     return null;
                 }
 
-                arguments.Add(parameter.Types == "a" && GetTypeSymbol(value) is not ('a' or 'm') ? new JsonataList(isFound: false) { value } : value);
+                arguments.Add(
+                    parameter.Types == "a" && GetTypeSymbol(value) is not ('a' or 'm')
+                        ? new JsonataList(isFound: false) { value }
+                        : value);
             }
         }
 
@@ -125,7 +134,9 @@ internal sealed class JsonataSignature
         _ => value == Nothing ? 'm' : 'n',
     };
 
-    /// <summary>Finds how many arguments each parameter gets. Earlier parameters take as many as possible, with backtracking.</summary>
+    /// <summary>
+    /// Finds how many arguments each parameter gets. Earlier parameters take as many as possible, with backtracking.
+    /// </summary>
     private bool TryDistributeArguments(IReadOnlyList<object?> given, int[] counts, int index, int next)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
@@ -156,15 +167,20 @@ internal sealed class JsonataSignature
     }
 
     /// <param name="Types">The letters of the types that the parameter accepts.</param>
-    /// <param name="Options">'-' if the context value may replace the argument, '?' if it is optional, '+' if it may be repeated.</param>
+    /// <param name="Options">
+    /// '-' if the context value may replace the argument, '?' if it is optional, '+' if it may be repeated.
+    /// </param>
     /// <param name="Items">The types of an array's items; null for any.</param>
     private sealed record Parameter(string Types, string Options = "", string? Items = null)
     {
         public bool Has(char option) => Options.Contains(option, StringComparison.Ordinal);
 
-        /// <summary>A missing value is accepted for any type except a function, and any single value is accepted for an array.</summary>
+        /// <summary>
+        /// A missing value is accepted for any type except a function, and any single value is accepted for an array.
+        /// </summary>
         public bool Takes(object? value) =>
-            Types == "a" || (value == Nothing ? Types != "f" : Types.Contains(GetTypeSymbol(value), StringComparison.Ordinal));
+            Types == "a"
+            || (value == Nothing ? Types != "f" : Types.Contains(GetTypeSymbol(value), StringComparison.Ordinal));
 
         public bool TakesItemsOf(object? value)
         {
@@ -174,7 +190,8 @@ internal sealed class JsonataSignature
             }
 
             RuleBudget.SpendOnOne(value);
-            return JsonataValues.ListOf(value).All(item => Items.Contains(GetTypeSymbol(item), StringComparison.Ordinal));
+            return JsonataValues.ListOf(value)
+                .All(item => Items.Contains(GetTypeSymbol(item), StringComparison.Ordinal));
         }
     }
 }

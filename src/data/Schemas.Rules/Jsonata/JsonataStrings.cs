@@ -24,24 +24,31 @@ internal static partial class JsonataStrings
         ["length"] = DefineFunction(static text => CelStrings.LengthOf(text)),
         ["uppercase"] = DefineFunction(static text => text.ToUpperInvariant()),
         ["lowercase"] = DefineFunction(static text => text.ToLowerInvariant()),
-        ["trim"] = DefineFunction(static text => string.Join(' ', text.Split([' ', '\t', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries))),
+        ["trim"] = DefineFunction(
+            static text =>
+                string.Join(' ', text.Split([' ', '\t', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries))),
         ["base64encode"] = DefineFunction(static text => Convert.ToBase64String(Encoding.UTF8.GetBytes(text))),
         ["base64decode"] = DefineFunction(static text => Encoding.UTF8.GetString(Convert.FromBase64String(text))),
         ["encodeUrl"] = DefineFunction(static text => EncodeUrl(text, Unreserved + Reserved)),
         ["encodeUrlComponent"] = DefineFunction(static text => EncodeUrl(text, Unreserved)),
         ["decodeUrl"] = DefineFunction(static text => DecodeUrl(text, Reserved)),
         ["decodeUrlComponent"] = DefineFunction(static text => DecodeUrl(text, "")),
-        ["substring"] = DefineFunction("nn?", static (text, a) => GetSubstring(text, JsonataValues.NumberOf(a[1]) ?? 0, JsonataValues.NumberOf(a[2]))),
+        ["substring"] = DefineFunction(
+            "nn?",
+            static (text, a) => GetSubstring(text, JsonataValues.NumberOf(a[1]) ?? 0, JsonataValues.NumberOf(a[2]))),
         ["substringBefore"] = DefineFunction("s", static (text, a) => SubstringBefore(text, a[1])),
         ["substringAfter"] = DefineFunction("s", static (text, a) => SubstringAfter(text, a[1])),
-        ["pad"] = DefineFunction("ns?", static (text, a) => PadWithinLimit(text, JsonataValues.NumberOf(a[1]) ?? 0, a[2] as string)),
+        ["pad"] = DefineFunction(
+            "ns?", static (text, a) => PadWithinLimit(text, JsonataValues.NumberOf(a[1]) ?? 0, a[2] as string)),
         ["contains"] = DefineFunction("(sf)", static (text, a) => ContainsMatch(text, a[1])),
         ["split"] = DefineFunction("(sf)n?", static (text, a) => JsonataList.Array(
             (a[1] is "" ? text.EnumerateRunes().Select(rune => rune.ToString())
                 : JsonataPatterns.Split(text, a[1])).Take(JsonataPatterns.LimitOf(a[2])))),
         ["join"] = new("a<s>s?", static a => CelStrings.Join(a[1] as string ?? "", JsonataValues.ListOf(a[0]))),
         ["match"] = DefineFunction("fn?", static (text, a) =>
-            JsonataList.Found(JsonataPatterns.Find(text, a[1], a[2]).Select(match => match.Describe(withIndex: true, withRange: false)))),
+            JsonataList.Found(
+                JsonataPatterns.Find(text, a[1], a[2])
+                    .Select(match => match.Describe(withIndex: true, withRange: false)))),
         ["replace"] = DefineFunction("(sf)(sf)n?", static (text, a) => JsonataPatterns.Replace(text, a[1], a[2], a[3])),
     };
 
@@ -51,7 +58,8 @@ internal static partial class JsonataStrings
     private static JsonataBuiltIn DefineFunction(string others, Func<string, IReadOnlyList<object?>, object?> apply) =>
         new($"s-{others}", a => apply((string)a[0]!, a));
 
-    private static int IndexOf(string text, object? part) => part is string known ? text.IndexOf(known, StringComparison.Ordinal) : -1;
+    private static int IndexOf(string text, object? part) =>
+        part is string known ? text.IndexOf(known, StringComparison.Ordinal) : -1;
 
     private static string SubstringBefore(string text, object? separator)
     {
@@ -111,7 +119,8 @@ internal static partial class JsonataStrings
         RuleBudget.Spend(Math.Abs((long)width));
         var missing = Math.Abs(width) - (int)CelStrings.LengthOf(text);
         var characters = with.EnumerateRunes().ToList();
-        var padding = string.Concat(Enumerable.Range(0, Math.Max(0, missing)).Select(i => characters[i % characters.Count]));
+        var padding = string.Concat(
+            Enumerable.Range(0, Math.Max(0, missing)).Select(i => characters[i % characters.Count]));
         return width < 0 ? padding + text : text + padding;
     }
 

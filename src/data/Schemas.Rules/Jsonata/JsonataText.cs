@@ -3,14 +3,21 @@ using System.Text;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Formats values for <c>$string</c> and <c>&amp;</c>, as JavaScript writes JSON. Its numbers and escapes differ from .NET's.</summary>
+/// <summary>
+/// Formats values for <c>$string</c> and <c>&amp;</c>, as JavaScript writes JSON. Its numbers and escapes differ from
+/// .NET's.
+/// </summary>
 internal static class JsonataText
 {
     public static string Of(object? value, bool pretty = false) =>
         value as string
-            ?? (value == JsonataValues.Nothing || value is JsonataFunction ? "" : WriteValue(new StringBuilder(), value, pretty, 0).ToString());
+            ?? (value == JsonataValues.Nothing || value is JsonataFunction
+                ? ""
+                : WriteValue(new StringBuilder(), value, pretty, 0).ToString());
 
-    /// <summary>Formats a number with the fewest digits that round-trip, and with an exponent only below 1e-6 and from 1e21 on.</summary>
+    /// <summary>
+    /// Formats a number with the fewest digits that round-trip, and with an exponent only below 1e-6 and from 1e21 on.
+    /// </summary>
     public static string OfNumber(double number)
     {
         if (!double.IsFinite(number))
@@ -30,13 +37,16 @@ internal static class JsonataText
         digits = digits.TrimEnd('0');
         return (number < 0 ? "-" : "") + point switch
         {
-            > 21 or <= -6 => $"{digits.Insert(1, ".").TrimEnd('.')}e{(point - 1).ToString("+0;-0", CultureInfo.InvariantCulture)}",
+            > 21 or <= -6 =>
+                $"{digits.Insert(1, ".").TrimEnd('.')}e{(point - 1).ToString("+0;-0", CultureInfo.InvariantCulture)}",
             <= 0 => $"0.{new string('0', -point)}{digits}",
             _ => digits.PadRight(point, '0').Insert(point, ".").TrimEnd('.'),
         };
     }
 
-    /// <summary>Splits the shortest text of a number into its digits, with their sign and point, and a power of ten.</summary>
+    /// <summary>
+    /// Splits the shortest text of a number into its digits, with their sign and point, and a power of ten.
+    /// </summary>
     public static (string Mantissa, int Exponent) Scientific(double number)
     {
         var parts = number.ToString(CultureInfo.InvariantCulture).Split('E');
@@ -54,8 +64,10 @@ internal static class JsonataText
             string text => WriteQuoted(json, text),
             double number => json.Append(OfNumber(RoundFraction(number))),
             long or ulong => json.Append(CultureInfo.InvariantCulture, $"{value}"),
-            ValueMap map => WriteMembers(json, "{}", map.Select(member => ((string?)Of(member.Key), member.Value)), pretty, depth),
-            IReadOnlyList<object?> list => WriteMembers(json, "[]", list.Select(item => ((string?)null, item)), pretty, depth),
+            ValueMap map =>
+                WriteMembers(json, "{}", map.Select(member => ((string?)Of(member.Key), member.Value)), pretty, depth),
+            IReadOnlyList<object?> list =>
+                WriteMembers(json, "[]", list.Select(item => ((string?)null, item)), pretty, depth),
             JsonataFunction => json.Append("\"\""),
             _ => json.Append("null"),
         };

@@ -3,7 +3,10 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>An array, or a sequence: JSONata's list of the values that an expression matched. A sequence of one value equals that value.</summary>
+/// <summary>
+/// An array, or a sequence: JSONata's list of the values that an expression matched. A sequence of one value equals
+/// that value.
+/// </summary>
 /// <param name="isFound">True for a sequence; false for an array from the data or from an array constructor.</param>
 internal sealed class JsonataList(bool isFound = true) : List<object?>
 {
@@ -12,7 +15,8 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
     /// <summary>Whether a sequence stays a list even if it has only one item.</summary>
     public bool KeepsArray { get; set; }
 
-    public static JsonataList Array(IEnumerable<object?> items) => new JsonataList(isFound: false).AddItemsWithinBudget(items);
+    public static JsonataList Array(IEnumerable<object?> items) =>
+        new JsonataList(isFound: false).AddItemsWithinBudget(items);
 
     public static JsonataList Found(IEnumerable<object?> items) => new JsonataList().AddItemsWithinBudget(items);
 
@@ -45,11 +49,14 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
 /// <summary>JSONata's rules for comparing and converting values.</summary>
 internal static class JsonataValues
 {
-    /// <summary>JSONata's "undefined": the result of a path that matches nothing. It differs from null, which is a value.</summary>
+    /// <summary>
+    /// JSONata's "undefined": the result of a path that matches nothing. It differs from null, which is a value.
+    /// </summary>
     public static object Nothing { get; } = new();
 
     /// <summary>
-    /// Converts an integral double to a long. JSONata has only one number type, so equal numbers must have the same representation.
+    /// Converts an integral double to a long. JSONata has only one number type, so equal numbers must have the same
+    /// representation.
     /// </summary>
     public static object Simplify(double number)
     {
@@ -67,7 +74,8 @@ internal static class JsonataValues
         return number;
     }
 
-    public static double? NumberOf(object? value) => value is long or ulong or double ? Convert.ToDouble(value, CultureInfo.InvariantCulture) : null;
+    public static double? NumberOf(object? value) =>
+        value is long or ulong or double ? Convert.ToDouble(value, CultureInfo.InvariantCulture) : null;
 
     public static object Negate(object? value)
     {
@@ -80,7 +88,8 @@ internal static class JsonataValues
         return Simplify(-number);
     }
 
-    public static IReadOnlyList<object?> ListOf(object? value) => value == Nothing ? [] : value as IReadOnlyList<object?> ?? [value];
+    public static IReadOnlyList<object?> ListOf(object? value) =>
+        value == Nothing ? [] : value as IReadOnlyList<object?> ?? [value];
 
     /// <summary>Reduces an empty sequence to Nothing, and a sequence of one value to that value.</summary>
     public static object? Collapse(object? value)
@@ -94,8 +103,8 @@ internal static class JsonataValues
     }
 
     /// <summary>
-    /// A stable merge sort. The comparison may throw, and .NET's sort would catch and rethrow that exception, which uses up the stack if an
-    /// expression sorts inside a comparison.
+    /// A stable merge sort. The comparison may throw, and .NET's sort would catch and rethrow that exception, which
+    /// uses up the stack if an expression sorts inside a comparison.
     /// </summary>
     public static List<T> Sort<T>(IReadOnlyList<T> items, Func<T, T, int> compare)
     {
@@ -140,7 +149,8 @@ internal static class JsonataValues
         };
     }
 
-    public static bool AreEqual(object? left, object? right) => left != Nothing && right != Nothing && ValueOrder.AreEqual(left, right);
+    public static bool AreEqual(object? left, object? right) =>
+        left != Nothing && right != Nothing && ValueOrder.AreEqual(left, right);
 
     /// <summary>A deep copy, which can be changed without affecting the original.</summary>
     public static object? Copy(object? value)

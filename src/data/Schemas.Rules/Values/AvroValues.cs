@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Converts Avro data. A logical type becomes its underlying type, an enum its symbol, and a union its value without a wrapper.</summary>
+/// <summary>
+/// Converts Avro data. A logical type becomes its underlying type, an enum its symbol, and a union its value without a
+/// wrapper.
+/// </summary>
 internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJsonCodec())
 {
     private const int MaxDepth = SchemaText.MaxDepth;
@@ -210,7 +213,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 var items = list as UnionList;
                 for (var i = 0; i < list.Count; i++)
                 {
-                    WriteWithBranch(type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, ref to, depth + 1);
+                    WriteWithBranch(
+                        type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, ref to, depth + 1);
                 }
 
                 to.EndItems();
@@ -226,7 +230,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 to.EndItems();
                 break;
             default:
-                throw new FormatException($"A value of the type {CelType.Of(value).Name} is none of the type '{type.BranchName}'.");
+                throw new FormatException(
+                    $"A value of the type {CelType.Of(value).Name} is none of the type '{type.BranchName}'.");
         }
     }
 
@@ -273,7 +278,10 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         return kind == AvroKind.Long || number is >= int.MinValue and <= int.MaxValue;
     }
 
-    /// <summary>Infers the union branch of a value: for a record from its name, for other values from their type. -1 if no branch fits.</summary>
+    /// <summary>
+    /// Infers the union branch of a value: for a record from its name, for other values from their type. -1 if no
+    /// branch fits.
+    /// </summary>
     private static int InferBranch(AvroType union, object? value)
     {
         var best = -1;
@@ -291,7 +299,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                     return i;
                 case (AvroKind.Enum, string symbol) when part.HasSymbol(symbol):
                 case (AvroKind.Fixed, byte[] bytes) when bytes.Length == part.Size:
-                case (AvroKind.Record, ValueMap record) when record.Keys.All(key => key is string field && part.FindField(field) >= 0):
+                case (AvroKind.Record, ValueMap record) when record.Keys.All(
+                    key => key is string field && part.FindField(field) >= 0):
                 case (AvroKind.Float or AvroKind.Double, long or ulong or double):
                     // These can hold the value, but a later branch may be of exactly its type.
                     if (best < 0)
@@ -321,7 +330,13 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
                 var changed = new UnionList();
                 for (var i = 0; i < list.Count; i++)
                 {
-                    var item = ChangeWithBranch(type.Parts[0], list[i], items?.FindBranch(i, type.Parts[0]) ?? -1, change, place, out var itemBranch);
+                    var item = ChangeWithBranch(
+                        type.Parts[0],
+                        list[i],
+                        items?.FindBranch(i, type.Parts[0]) ?? -1,
+                        change,
+                        place,
+                        out var itemBranch);
                     changed.Add(item, type.Parts[0], itemBranch);
                 }
 
@@ -341,13 +356,16 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
                 foreach (var field in type.Fields.Where(field => record.ContainsKey(field.Name)))
                 {
-                    var within = new FieldContext(record, $"{type.Name!.Full}.{field.Name}", field.Name, "", ReadTags(field));
+                    var within =
+                        new FieldContext(record, $"{type.Name!.Full}.{field.Name}", field.Name, "", ReadTags(field));
                     ChangeMember(record, field.Name, field.Type, change, within);
                 }
 
                 return record;
             default:
-                return place is null ? value : change(place with { TypeName = type.KindName.ToUpperInvariant() }, value);
+                return place is null
+                    ? value
+                    : change(place with { TypeName = type.KindName.ToUpperInvariant() }, value);
         }
     }
 
@@ -363,7 +381,8 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
 
     /// <param name="known">The union branch of the value, if it cannot be inferred; otherwise -1.</param>
     /// <param name="branch">The same for the new value.</param>
-    private static object? ChangeWithBranch(AvroType type, object? value, int known, FieldChange change, FieldContext? place, out int branch)
+    private static object? ChangeWithBranch(
+        AvroType type, object? value, int known, FieldChange change, FieldContext? place, out int branch)
     {
         var changed = ChangeFields(known < 0 ? type : type.Parts[known], value, change, place);
         branch = changed?.GetType() == value?.GetType() ? known : -1;

@@ -6,38 +6,50 @@ namespace Milena.Schemas.Rules;
 
 /// <summary>Describes the field that a rule is applied to, as the variables of its expression show it.</summary>
 /// <param name="Message">The record that contains the field.</param>
-/// <param name="FullName">The field's name with the record's name, <c>shop.Order.price</c>, or its JSON path, <c>$.price</c>.</param>
+/// <param name="FullName">
+/// The field's name with the record's name, <c>shop.Order.price</c>, or its JSON path, <c>$.price</c>.
+/// </param>
 /// <param name="TypeName">STRING, INT and so on.</param>
 /// <param name="Tags">The tags that the schema's own text declares for the field.</param>
-internal sealed record FieldContext(ValueMap Message, string FullName, string Name, string TypeName, IReadOnlyList<string> Tags)
+internal sealed record FieldContext(
+    ValueMap Message, string FullName, string Name, string TypeName, IReadOnlyList<string> Tags)
 {
-    /// <summary>The type of a field that holds fields. A change sees it before them, and its result is ignored.</summary>
+    /// <summary>
+    /// The type of a field that holds fields. A change sees it before them, and its result is ignored.
+    /// </summary>
     public const string Record = "RECORD";
 
-    /// <summary>The type of a value that rules cannot change. A rule that encrypts has to see it, to refuse the record.</summary>
+    /// <summary>
+    /// The type of a value that rules cannot change. A rule that encrypts has to see it, to refuse the record.
+    /// </summary>
     public const string Other = "OTHER";
 }
 
 /// <summary>Returns the new value of a field.</summary>
 internal delegate object? FieldChange(FieldContext place, object? value);
 
-/// <summary>Converts a schema's serialized data to the values that expressions work on, and back. Thread-safe.</summary>
+/// <summary>
+/// Converts a schema's serialized data to the values that expressions work on, and back. Thread-safe.
+/// </summary>
 internal abstract class DataValues(IJsonCodec? codec)
 {
     /// <summary>Allows JSON that is nested as deeply as the codecs can write it.</summary>
     public static JsonDocumentOptions Deep { get; } = new() { MaxDepth = 1000 };
 
     /// <param name="writer">
-    /// Protobuf only: the schema that the indexes refer to, if it is another version. The message type is then looked up by its name.
+    /// Protobuf only: the schema that the indexes refer to, if it is another version. The message type is then looked
+    /// up by its name.
     /// </param>
     /// <exception cref="FormatException">The schema has no such message.</exception>
-    public static DataValues Of(ParsedSchema schema, IReadOnlyList<int>? messageIndexes, ParsedSchema? writer = null) => schema switch
-    {
-        AvroSchema avro => new AvroValues(avro),
-        ProtobufSchema protobuf => ProtobufValues.Of(protobuf, ((ProtobufSchema)(writer ?? schema)).GetMessageShape(messageIndexes)),
-        JsonSchema json => new JsonSchemaValues(json),
-        _ => throw new ArgumentException($"There are no rules for {schema.Format}.", nameof(schema)),
-    };
+    public static DataValues Of(ParsedSchema schema, IReadOnlyList<int>? messageIndexes, ParsedSchema? writer = null) =>
+        schema switch
+        {
+            AvroSchema avro => new AvroValues(avro),
+            ProtobufSchema protobuf =>
+                ProtobufValues.Of(protobuf, ((ProtobufSchema)(writer ?? schema)).GetMessageShape(messageIndexes)),
+            JsonSchema json => new JsonSchemaValues(json),
+            _ => throw new ArgumentException($"There are no rules for {schema.Format}.", nameof(schema)),
+        };
 
     /// <exception cref="FormatException">The bytes do not fit the schema.</exception>
     public abstract object? Read(ReadOnlySpan<byte> data);
@@ -45,7 +57,9 @@ internal abstract class DataValues(IJsonCodec? codec)
     /// <exception cref="FormatException">The value does not fit the schema.</exception>
     public abstract void Write(object? value, IBufferWriter<byte> destination);
 
-    /// <summary>Names a field that <see cref="Read"/> leaves out; null if there is none. The bytes must have been read before.</summary>
+    /// <summary>
+    /// Names a field that <see cref="Read"/> leaves out; null if there is none. The bytes must have been read before.
+    /// </summary>
     public virtual string? FindUnknown(ReadOnlySpan<byte> data) => null;
 
     /// <summary>Adds what <see cref="Read"/> has left out to data in which only scalars were changed.</summary>
@@ -103,7 +117,9 @@ internal abstract class DataValues(IJsonCodec? codec)
         codec.Write(document.RootElement, destination);
     }
 
-    /// <summary>Widens a scalar as the readers of <c>Schemas</c> return it: expressions have only 64-bit numbers.</summary>
+    /// <summary>
+    /// Widens a scalar as the readers of <c>Schemas</c> return it: expressions have only 64-bit numbers.
+    /// </summary>
     [return: NotNullIfNotNull(nameof(scalar))]
     protected static object? WidenNumber(object? scalar) => scalar switch
     {
@@ -112,9 +128,14 @@ internal abstract class DataValues(IJsonCodec? codec)
         _ => scalar,
     };
 
-    /// <summary>Applies the change to every scalar field, including those in lists and nested records. The value is changed in place.</summary>
+    /// <summary>
+    /// Applies the change to every scalar field, including those in lists and nested records. The value is changed in
+    /// place.
+    /// </summary>
     public abstract object? ChangeFields(object? value, FieldChange change);
 
-    /// <summary>Calls the check for every record and field that is not null, with the rules that stand at it in the schema.</summary>
+    /// <summary>
+    /// Calls the check for every record and field that is not null, with the rules that stand at it in the schema.
+    /// </summary>
     public abstract void CheckFields(object? value, FieldCheck check);
 }

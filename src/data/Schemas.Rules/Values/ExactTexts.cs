@@ -3,11 +3,14 @@ using System.Runtime.CompilerServices;
 namespace Milena.Schemas.Rules;
 
 /// <summary>
-/// Remembers the original text of values with more digits than .NET's types hold, so that they are written back exactly unless a rule changes them.
+/// Remembers the original text of values with more digits than .NET's types hold, so that they are written back exactly
+/// unless a rule changes them.
 /// </summary>
 internal static class ExactTexts
 {
-    /// <summary>Keyed by the identity of the boxed value, so a value that an expression computes has no entry.</summary>
+    /// <summary>
+    /// Keyed by the identity of the boxed value, so a value that an expression computes has no entry.
+    /// </summary>
     private static readonly ConditionalWeakTable<object, string> Known = [];
 
     public static object Keep(object value, string text)

@@ -14,7 +14,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     {
         try
         {
-            var reader = new Utf8JsonReader(RecordJson.Repair(data), new JsonReaderOptions { MaxDepth = SchemaText.MaxDepth });
+            var reader =
+                new Utf8JsonReader(RecordJson.Repair(data), new JsonReaderOptions { MaxDepth = SchemaText.MaxDepth });
             using var document = JsonDocument.ParseValue(ref reader);
             return RuleJsonCodec.Read(document.RootElement);
         }
@@ -30,7 +31,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         RuleJsonCodec.Write(json, value);
     }
 
-    public override object? ChangeFields(object? value, FieldChange change) => ChangeFields(schema.Root, value, change, null, "$", 0);
+    public override object? ChangeFields(object? value, FieldChange change) =>
+        ChangeFields(schema.Root, value, change, null, "$", 0);
 
     public override void CheckFields(object? value, FieldCheck check) => CheckFields(schema.Root, value, check, "$", 0);
 
@@ -46,10 +48,14 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         IEnumerable<(JsonSchemaNode Node, object? Value, string Path)> parts = (node.Kind, value) switch
         {
             (JsonSchemaKind.AllOf, _) => node.Parts.Select(part => (part, (object?)value, path)),
-            (JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _) when FindMatchingAlternatives(node, value, depth) is [var part, ..] => [(part, value, path)],
-            (JsonSchemaKind.Array, IReadOnlyList<object?> list) => list.Select((item, i) => (node.GetNode(node.Json["items"]), item, $"{path}[{i}]")),
+            (JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _)
+                when FindMatchingAlternatives(node, value, depth) is [var part, ..] => [(part, value, path)],
+            (JsonSchemaKind.Array, IReadOnlyList<object?> list) =>
+                list.Select((item, i) => (node.GetNode(node.Json["items"]), item, $"{path}[{i}]")),
             (JsonSchemaKind.Object, ValueMap map) => map.Select(member => (
-                node.GetNode(node.Json["properties"]?[(string)member.Key] ?? node.Json["additionalProperties"]), member.Value, $"{path}.{member.Key}")),
+                node.GetNode(node.Json["properties"]?[(string)member.Key] ?? node.Json["additionalProperties"]),
+                member.Value,
+                $"{path}.{member.Key}")),
             _ => [],
         };
         foreach (var part in parts)
@@ -59,7 +65,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     }
 
     /// <param name="depth">How many schemas were followed for this one value.</param>
-    private static object? ChangeFields(JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
+    private static object? ChangeFields(
+        JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
     {
         if (depth > SchemaText.MaxDepth)
         {
@@ -73,7 +80,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         switch (node.Kind, value)
         {
             case (JsonSchemaKind.AllOf, _):
-                return node.Parts.Aggregate(value, (current, part) => ChangeFields(part, current, change, place, path, depth + 1));
+                return node.Parts.Aggregate(
+                    value, (current, part) => ChangeFields(part, current, change, place, path, depth + 1));
             case (JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _):
                 var fitting = FindMatchingAlternatives(node, value, depth);
                 foreach (var part in fitting.Count == 0 ? node.Parts : fitting.Skip(1))
@@ -97,18 +105,29 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                     {
                         var fullName = $"{path}.{name}";
                         map[name] = ChangeFields(
-                            node.GetNode(property), member, change, new FieldContext(map, fullName, name, "", ReadTags(property)), fullName, 0);
+                            node.GetNode(property),
+                            member,
+                            change,
+                            new FieldContext(map, fullName, name, "", ReadTags(property)),
+                            fullName,
+                            0);
                     }
                 }
 
                 return map;
             default:
-                return place is null ? value : change(place with { TypeName = GetTypeName(node) ?? FieldContext.Other }, value);
+                return place is null
+                    ? value
+                    : change(place with { TypeName = GetTypeName(node) ?? FieldContext.Other }, value);
         }
     }
 
-    /// <summary>Shows the change the values that it cannot change: those that other keywords than properties and items describe or tag.</summary>
-    private static void VisitUnchangeableValues(JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
+    /// <summary>
+    /// Shows the change the values that it cannot change: those that other keywords than properties and items describe
+    /// or tag.
+    /// </summary>
+    private static void VisitUnchangeableValues(
+        JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
     {
         var json = node.Json;
         VisitTags(json, value, place);
@@ -123,7 +142,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                     _ => "oneOf",
                 };
                 var parts = json[keyword]?.Items ?? [];
-                foreach (var part in parts.Where(part => part["$ref"] is not null && MatchesType(node.GetNode(part), value, depth + 1)))
+                foreach (var part in parts.Where(
+                    part => part["$ref"] is not null && MatchesType(node.GetNode(part), value, depth + 1)))
                 {
                     VisitTags(part, value, place);
                 }
@@ -139,7 +159,11 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                 for (var i = 0; i < list.Count; i++)
                 {
                     VisitTags(json["items"], list[i], place);
-                    VisitSubschema(i < positions.Count ? positions[i] : json["additionalItems"] ?? json["unevaluatedItems"], list[i], place, $"{path}[]");
+                    VisitSubschema(
+                        i < positions.Count ? positions[i] : json["additionalItems"] ?? json["unevaluatedItems"],
+                        list[i],
+                        place,
+                        $"{path}[]");
                     VisitSubschema(json["contains"], list[i], place, $"{path}[]");
                 }
 
@@ -147,19 +171,32 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
             case (JsonSchemaKind.Object, ValueMap map):
                 foreach (var (name, dependent) in (json["dependentSchemas"] ?? json["dependencies"])?.Members ?? [])
                 {
-                    VisitSubschema(dependent.Kind == JsonKind.Object && map.ContainsKey(name) ? dependent : null, map, place, path);
+                    VisitSubschema(
+                        dependent.Kind == JsonKind.Object && map.ContainsKey(name) ? dependent : null,
+                        map,
+                        place,
+                        path);
                 }
 
                 foreach (var (name, member) in map.Where(member => json["properties"]?[(string)member.Key] is null))
                 {
                     var within = new FieldContext(map, $"{path}.{name}", (string)name, "", []);
-                    VisitSubschema(json["additionalProperties"] ?? json["unevaluatedProperties"] ?? JsonData.True, member, within, within.FullName);
-                    // A serializer may spell the name of a property in another case than the schema, as .NET's does by default.
+                    VisitSubschema(
+                        json["additionalProperties"] ?? json["unevaluatedProperties"] ?? JsonData.True,
+                        member,
+                        within,
+                        within.FullName);
+                    // A serializer may spell the name of a property in another case than the schema, as .NET's does by
+                    // default.
                     foreach (var (spelled, property) in json["properties"]?.Members ?? [])
                     {
                         if (spelled.Equals(within.Name, StringComparison.OrdinalIgnoreCase))
                         {
-                            VisitSubschema(property, member, within with { FullName = $"{path}.{spelled}", Tags = ReadTags(property) }, $"{path}.{spelled}");
+                            VisitSubschema(
+                                property,
+                                member,
+                                within with { FullName = $"{path}.{spelled}", Tags = ReadTags(property) },
+                                $"{path}.{spelled}");
                         }
                     }
 
@@ -177,17 +214,32 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
             if (part is not null)
             {
                 VisitTags(part, partValue, at);
-                ChangeFields(node.GetNode(part), partValue, MakeReadOnly(change), at, fullName, ReferenceEquals(partValue, value) ? depth + 1 : 0);
+                ChangeFields(
+                    node.GetNode(part),
+                    partValue,
+                    MakeReadOnly(change),
+                    at,
+                    fullName,
+                    ReferenceEquals(partValue, value) ? depth + 1 : 0);
             }
         }
 
-        // Takes the schema as it is written, because the node of a reference lacks the tags beside "$ref". Tags of the whole record mean no field.
+        // Takes the schema as it is written, because the node of a reference lacks the tags beside "$ref". Tags of the
+        // whole record mean no field.
         void VisitTags(JsonData? part, object? partValue, FieldContext? at)
         {
-            if (part is not null && (at is not null || partValue is not ValueMap) && ReadTags(part) is { Count: > 0 } tags
+            if (part is not null
+                && (at is not null || partValue is not ValueMap)
+                && ReadTags(part) is { Count: > 0 } tags
                 && tags.Except(at?.Tags ?? []).ToList() is { Count: > 0 } inner)
             {
-                change((at ?? new FieldContext(new ValueMap(), path, "", "", [])) with { TypeName = FieldContext.Other, Tags = inner }, partValue);
+                change(
+                    (at ?? new FieldContext(new ValueMap(), path, "", "", [])) with
+                    {
+                        TypeName = FieldContext.Other,
+                        Tags = inner,
+                    },
+                    partValue);
             }
         }
     }
@@ -207,7 +259,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
             return fitting;
         }
 
-        // Several alternatives have the right type. Validate the content, because a member such as a type discriminator decides.
+        // Several alternatives have the right type. Validate the content, because a member such as a type discriminator
+        // decides.
         var text = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(text, Options))
         {
@@ -215,7 +268,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         }
 
         using var document = JsonDocument.Parse(text.WrittenMemory, Deep);
-        var valid = fitting.FindAll(part => new JsonValidation(text.WrittenCount).IsValid(part.Rule, document.RootElement));
+        var valid = fitting.FindAll(
+            part => new JsonValidation(text.WrittenCount).IsValid(part.Rule, document.RootElement));
         return valid.Count > 0 ? valid : fitting;
     }
 
@@ -229,20 +283,24 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         _ => null,
     };
 
-    /// <summary>A shallow check of a value against a schema: only its type and, for an object, its required members.</summary>
-    private static bool MatchesType(JsonSchemaNode node, object? value, int depth) => depth <= SchemaText.MaxDepth && node.Kind switch
-    {
-        JsonSchemaKind.Nothing => false,
-        JsonSchemaKind.String => value is string,
-        JsonSchemaKind.Number => value is long or ulong || (value is double && !node.IsInteger),
-        JsonSchemaKind.Boolean => value is bool,
-        JsonSchemaKind.Null => value is null,
-        JsonSchemaKind.Array => value is IReadOnlyList<object?>,
-        JsonSchemaKind.Object => value is ValueMap map && (node.Json["required"]?.Items ?? []).All(name => map.ContainsKey(name.Text)),
-        JsonSchemaKind.AllOf => node.Parts.All(part => MatchesType(part, value, depth + 1)),
-        JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf => node.Parts.Any(part => MatchesType(part, value, depth + 1)),
-        _ => true,
-    };
+    /// <summary>
+    /// A shallow check of a value against a schema: only its type and, for an object, its required members.
+    /// </summary>
+    private static bool MatchesType(JsonSchemaNode node, object? value, int depth) =>
+        depth <= SchemaText.MaxDepth && node.Kind switch
+        {
+            JsonSchemaKind.Nothing => false,
+            JsonSchemaKind.String => value is string,
+            JsonSchemaKind.Number => value is long or ulong || (value is double && !node.IsInteger),
+            JsonSchemaKind.Boolean => value is bool,
+            JsonSchemaKind.Null => value is null,
+            JsonSchemaKind.Array => value is IReadOnlyList<object?>,
+            JsonSchemaKind.Object =>
+                value is ValueMap map && (node.Json["required"]?.Items ?? []).All(name => map.ContainsKey(name.Text)),
+            JsonSchemaKind.AllOf => node.Parts.All(part => MatchesType(part, value, depth + 1)),
+            JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf => node.Parts.Any(part => MatchesType(part, value, depth + 1)),
+            _ => true,
+        };
 
     private static IReadOnlyList<string> ReadTags(JsonData schema) =>
         schema["confluent:tags"] is { } tags ? [.. tags.Items.Select(tag => tag.Text)] : [];

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Finds the fields of Protobuf data that its schema lacks, and carries them over. The data must have been read before.</summary>
+/// <summary>
+/// Finds the fields of Protobuf data that its schema lacks, and carries them over. The data must have been read before.
+/// </summary>
 internal static class ProtobufUnknownFields
 {
     /// <param name="countsAny">Whether a <c>google.protobuf.Any</c> counts, whose content may have such fields.</param>
@@ -26,7 +28,8 @@ internal static class ProtobufUnknownFields
             {
                 decoder.TrySkip(number, wire, depth);
             }
-            else if (decoder.TryReadContent(number, wire, depth, out var content) && Find(field.Message, content, countsAny, depth + 1) is { } found)
+            else if (decoder.TryReadContent(number, wire, depth, out var content)
+                && Find(field.Message, content, countsAny, depth + 1) is { } found)
             {
                 return found;
             }
@@ -35,9 +38,13 @@ internal static class ProtobufUnknownFields
         return null;
     }
 
-    /// <summary>Writes <paramref name="after"/> with the unknown fields of <paramref name="before"/>. The two may differ only in scalars.</summary>
+    /// <summary>
+    /// Writes <paramref name="after"/> with the unknown fields of <paramref name="before"/>. The two may differ only in
+    /// scalars.
+    /// </summary>
     /// <exception cref="FormatException">They do not have the same messages.</exception>
-    public static void Keep(ProtoShape shape, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, ProtoEncoder to, int depth = 0)
+    public static void Keep(
+        ProtoShape shape, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, ProtoEncoder to, int depth = 0)
     {
         if (shape.Form != ProtoForm.Fields)
         {
@@ -90,7 +97,8 @@ internal static class ProtobufUnknownFields
     }
 
     /// <summary>Copies the unknown fields of a message, and returns the messages in it.</summary>
-    private static Dictionary<(int Number, string Item), List<byte>> SplitOffUnknownFields(ProtoShape shape, ReadOnlySpan<byte> data, ProtoEncoder unknown, int depth)
+    private static Dictionary<(int Number, string Item), List<byte>> SplitOffUnknownFields(
+        ProtoShape shape, ReadOnlySpan<byte> data, ProtoEncoder unknown, int depth)
     {
         var messages = new Dictionary<(int Number, string Item), List<byte>>();
         var counts = new Dictionary<int, int>();
@@ -123,7 +131,8 @@ internal static class ProtobufUnknownFields
     }
 
     /// <summary>Entries of a map are distinguished by their keys, and items of a list by their positions.</summary>
-    private static (int Number, string Item) IdentifyOccurrence(ProtoFieldShape field, ReadOnlySpan<byte> content, Dictionary<int, int> counts)
+    private static (int Number, string Item) IdentifyOccurrence(
+        ProtoFieldShape field, ReadOnlySpan<byte> content, Dictionary<int, int> counts)
     {
         if (field.IsMap)
         {
@@ -166,5 +175,6 @@ internal static class ProtobufUnknownFields
         return key;
     }
 
-    private static FormatException CreateLostFieldsError(ProtoShape shape) => new($"Fields within '{shape.Name}' are not in the schema, and would be lost.");
+    private static FormatException CreateLostFieldsError(ProtoShape shape) =>
+        new($"Fields within '{shape.Name}' are not in the schema, and would be lost.");
 }

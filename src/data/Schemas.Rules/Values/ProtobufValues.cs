@@ -7,10 +7,15 @@ using System.Text.Json;
 namespace Milena.Schemas.Rules;
 
 /// <summary>Converts Protobuf messages. An enum becomes its number, and an unset field has its default value.</summary>
-/// <remarks>Messages are read and written through their JSON form, which the codec validates against the schema.</remarks>
+/// <remarks>
+/// Messages are read and written through their JSON form, which the codec validates against the schema.
+/// </remarks>
 internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJsonCodec codec) : DataValues(codec)
 {
-    /// <summary>The length of a timestamp with six fractional digits. Protobuf writes three, six or nine, and .NET keeps only seven.</summary>
+    /// <summary>
+    /// The length of a timestamp with six fractional digits. Protobuf writes three, six or nine, and .NET keeps only
+    /// seven.
+    /// </summary>
     private const int ExactTimeLength = 27;
 
     private readonly IJsonCodec _codec = codec;
@@ -19,7 +24,8 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     /// <exception cref="FormatException">The schema has no message with that name.</exception>
     public static ProtobufValues Of(ProtobufSchema schema, ProtoShape message)
     {
-        var own = schema.Shapes.Find(message.Name) ?? throw new FormatException($"The schema has no message '{message.Name}'.");
+        var own = schema.Shapes.Find(message.Name)
+            ?? throw new FormatException($"The schema has no message '{message.Name}'.");
         return new ProtobufValues(schema.Shapes, own, new ProtoJsonCodec(schema.Shapes, own));
     }
 
@@ -36,7 +42,8 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
 
     public override void CheckFields(object? value, FieldCheck check) => CheckFields(shape, value, check, "$");
 
-    public override string? FindUnknown(ReadOnlySpan<byte> data) => ProtobufUnknownFields.Find(shape, data, countsAny: false);
+    public override string? FindUnknown(ReadOnlySpan<byte> data) =>
+        ProtobufUnknownFields.Find(shape, data, countsAny: false);
 
     public override ReadOnlyMemory<byte> KeepUnknown(ReadOnlySpan<byte> before, ReadOnlyMemory<byte> after)
     {
@@ -59,7 +66,8 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
 
         check(shape.Rules, message, path);
         // A scalar without presence, a list and a map are checked with their defaults.
-        foreach (var field in shape.Fields.Where(field => message.ContainsKey(field.Name) || field.IsRepeated || !TracksPresence(field)))
+        foreach (var field in shape.Fields.Where(
+            field => message.ContainsKey(field.Name) || field.IsRepeated || !TracksPresence(field)))
         {
             if (!message.TryGet(field.Name, out var member) || member is null)
             {
@@ -67,10 +75,16 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
             }
 
             check(field.Rules, member, $"{path}.{field.Name}");
-            IEnumerable<object?> parts = field.IsMap ? ((ValueMap)member).Values : member as IEnumerable<object?> ?? [member];
+            IEnumerable<object?> parts = field.IsMap
+                ? ((ValueMap)member).Values
+                : member as IEnumerable<object?> ?? [member];
             foreach (var part in parts)
             {
-                CheckFields(field.IsMap ? field.Message!.Fields[1].Message : field.Message, part, check, $"{path}.{field.Name}");
+                CheckFields(
+                    field.IsMap ? field.Message!.Fields[1].Message : field.Message,
+                    part,
+                    check,
+                    $"{path}.{field.Name}");
             }
         }
     }
@@ -83,14 +97,18 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         {
             if (field.IsMessage && message.TryGetValue(field.Name, out var content))
             {
-                var holdsFields = (field.IsMap ? field.Message!.Fields[1] : field).Message is { Form: ProtoForm.Fields };
+                var holdsFields =
+                    (field.IsMap ? field.Message!.Fields[1] : field).Message is { Form: ProtoForm.Fields };
                 var typeName = holdsFields ? FieldContext.Record : FieldContext.Other;
-                change(new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, typeName, field.Tags), content);
+                change(
+                    new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, typeName, field.Tags), content);
             }
 
             if (field.IsMap)
             {
-                if (field.Message!.Fields[1].Message is { } type && message.TryGetValue(field.Name, out var entries) && entries is ValueMap map)
+                if (field.Message!.Fields[1].Message is { } type
+                    && message.TryGetValue(field.Name, out var entries)
+                    && entries is ValueMap map)
                 {
                     foreach (var inner in map.Values.OfType<ValueMap>())
                     {
@@ -102,12 +120,14 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
             }
 
             // Skip an unset field if it tracks presence. A field without presence is treated as holding its default.
-            if (!message.TryGet(field.Name, out var value) || (TracksPresence(field) && !message.ContainsKey(field.Name)))
+            if (!message.TryGet(field.Name, out var value)
+                || (TracksPresence(field) && !message.ContainsKey(field.Name)))
             {
                 continue;
             }
 
-            var place = new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, GetTypeName(field), field.Tags);
+            var place =
+                new FieldContext(message, $"{shape.Name}.{field.Name}", field.Name, GetTypeName(field), field.Tags);
             var changed = value is IReadOnlyList<object?> list ? list.Select(Change).ToList() : Change(value);
             if (!ValueOrder.AreEqual(changed, value))
             {
@@ -129,12 +149,14 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     }
 
     /// <summary>An empty message differs from a missing one, also in proto3.</summary>
-    private static bool TracksPresence(ProtoFieldShape field) => field.HasPresence || (field.IsMessage && !field.IsRepeated);
+    private static bool TracksPresence(ProtoFieldShape field) =>
+        field.HasPresence || (field.IsMessage && !field.IsRepeated);
 
     private static string GetTypeName(ProtoFieldShape field) => field.Kind switch
     {
         ProtoKind.Bool => "BOOLEAN",
-        ProtoKind.Double or ProtoKind.Float or ProtoKind.String or ProtoKind.Bytes or ProtoKind.Enum => field.Kind.ToString().ToUpperInvariant(),
+        ProtoKind.Double or ProtoKind.Float or ProtoKind.String or ProtoKind.Bytes or ProtoKind.Enum =>
+            field.Kind.ToString().ToUpperInvariant(),
         ProtoKind.Int64 or ProtoKind.UInt64 or ProtoKind.SInt64 or ProtoKind.Fixed64 or ProtoKind.SFixed64 => "LONG",
         ProtoKind.Message or ProtoKind.Group => "RECORD",
         _ => "INT",
@@ -145,7 +167,9 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         switch (shape.Form)
         {
             case ProtoForm.Timestamp when CelTimes.TryParseTime(JsonValues.GetString(json), out var time):
-                return JsonValues.GetString(json) is { Length: > ExactTimeLength } exact ? ExactTexts.Keep(time, exact) : time;
+                return JsonValues.GetString(json) is { Length: > ExactTimeLength } exact
+                    ? ExactTexts.Keep(time, exact)
+                    : time;
             case ProtoForm.Duration when CelTimes.TryParseDuration(JsonValues.GetString(json), out var duration):
                 return ExactTexts.Keep(duration, JsonValues.GetString(json));
             case ProtoForm.OnlyField:
@@ -176,18 +200,22 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
             var map = new ValueMap();
             foreach (var member in json.EnumerateObject())
             {
-                map[ParseMapKey(field.Message!.Fields[0], JsonValues.GetMemberName(member))] = ReadSingleValue(field.Message.Fields[1], member.Value);
+                map[ParseMapKey(field.Message!.Fields[0], JsonValues.GetMemberName(member))] = ReadSingleValue(
+                    field.Message.Fields[1], member.Value);
             }
 
             return map;
         }
 
-        return field.IsRepeated ? json.EnumerateArray().Select(item => ReadSingleValue(field, item)).ToList() : ReadSingleValue(field, json);
+        return field.IsRepeated
+            ? json.EnumerateArray().Select(item => ReadSingleValue(field, item)).ToList()
+            : ReadSingleValue(field, json);
     }
 
     private static object? ReadSingleValue(ProtoFieldShape field, JsonElement json) => field.Kind switch
     {
-        ProtoKind.Message or ProtoKind.Group => field.Message is null ? RuleJsonCodec.Read(json) : ReadMessage(field.Message, json),
+        ProtoKind.Message or ProtoKind.Group =>
+            field.Message is null ? RuleJsonCodec.Read(json) : ReadMessage(field.Message, json),
         ProtoKind.String => JsonValues.GetString(json),
         ProtoKind.Bytes => json.GetBytesFromBase64(),
         _ => DecodeScalar(field, ProtoScalars.Parse(field, json)),
@@ -225,7 +253,8 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     {
         { IsMap: true } => new ValueMap(),
         { IsRepeated: true } => new List<object?>(),
-        { Message: { Form: ProtoForm.Fields } message } => new ValueMap(message.Name, name => FindFieldDefault(message, name)),
+        { Message: { Form: ProtoForm.Fields } message } =>
+            new ValueMap(message.Name, name => FindFieldDefault(message, name)),
         { IsMessage: true } => field.Message?.Form switch
         {
             ProtoForm.Timestamp => DateTimeOffset.UnixEpoch,

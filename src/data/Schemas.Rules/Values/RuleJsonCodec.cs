@@ -32,7 +32,9 @@ internal static class RuleJsonCodec
         }
     }
 
-    /// <summary>Writes a value as JSON. Types that JSON lacks follow Protobuf's JSON mapping: bytes in base64, times as strings.</summary>
+    /// <summary>
+    /// Writes a value as JSON. Types that JSON lacks follow Protobuf's JSON mapping: bytes in base64, times as strings.
+    /// </summary>
     /// <exception cref="FormatException">The value is nested too deeply.</exception>
     public static void Write(Utf8JsonWriter json, object? value)
     {
@@ -78,7 +80,12 @@ internal static class RuleJsonCodec
                 json.WriteStartObject();
                 foreach (var (key, member) in map)
                 {
-                    var name = key switch { true => "true", false => "false", _ => Convert.ToString(key, CultureInfo.InvariantCulture)! };
+                    var name = key switch
+                    {
+                        true => "true",
+                        false => "false",
+                        _ => Convert.ToString(key, CultureInfo.InvariantCulture)!,
+                    };
                     json.WritePropertyName(name);
                     Write(json, member);
                 }
@@ -113,7 +120,8 @@ internal static class RuleJsonCodec
 
         var number = json.GetDouble();
         var text = json.GetRawText();
-        if (double.IsFinite(number) && (text.Length <= ExactLength || text == number.ToString(CultureInfo.InvariantCulture)))
+        if (double.IsFinite(number)
+            && (text.Length <= ExactLength || text == number.ToString(CultureInfo.InvariantCulture)))
         {
             return number;
         }

@@ -2,14 +2,20 @@ namespace Milena.Schemas.Rules;
 
 /// <summary>A record, a message, a JSON object or a map, with its members in the order of the data.</summary>
 /// <remarks>
-/// Values are null, <c>bool</c>, <c>long</c>, <c>ulong</c>, <c>double</c>, <c>string</c>, <c>byte[]</c>, <see cref="DateTimeOffset"/>, <see
-/// cref="TimeSpan"/>, lists of values, and maps. Keys are integers, booleans and strings.
+/// Values are null, <c>bool</c>, <c>long</c>, <c>ulong</c>, <c>double</c>, <c>string</c>, <c>byte[]</c>,
+/// <see cref="DateTimeOffset"/>, <see cref="TimeSpan"/>, lists of values, and maps. Keys are integers, booleans and
+/// strings.
 /// </remarks>
 /// <param name="name">The name of the record's or message's type; null for a map or a JSON object.</param>
-/// <param name="absent">Protobuf only: returns the default of an unset field, or null if the message has no such field.</param>
-internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absent = null) : OrderedDictionary<object, object?>(ByValue)
+/// <param name="absent">
+/// Protobuf only: returns the default of an unset field, or null if the message has no such field.
+/// </param>
+internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absent = null)
+    : OrderedDictionary<object, object?>(ByValue)
 {
-    /// <summary>Compares by value: equal numbers of different types are equal, and so are lists and maps with the same content.</summary>
+    /// <summary>
+    /// Compares by value: equal numbers of different types are equal, and so are lists and maps with the same content.
+    /// </summary>
     public static IEqualityComparer<object?> ByValue { get; } = new ValueComparer();
 
     private Dictionary<object, (object Union, object? Value, int Branch)>? _branches;
@@ -17,9 +23,11 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     public string? Name { get; } = name;
 
     /// <summary>
-    /// Whether a field is present. An Avro record always has all its fields, so there null counts as unset, as in Confluent's Java client.
+    /// Whether a field is present. An Avro record always has all its fields, so there null counts as unset, as in
+    /// Confluent's Java client.
     /// </summary>
-    public bool IsSet(string field) => TryGetValue(field, out var value) && (value is not null || Name is null || absent is not null);
+    public bool IsSet(string field) =>
+        TryGetValue(field, out var value) && (value is not null || Name is null || absent is not null);
 
     /// <summary>Gets a field's value, or its default if the field of a Protobuf message is not set.</summary>
     public bool TryGet(object key, out object? value)
@@ -35,10 +43,11 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     }
 
     /// <summary>
-    /// Remembers a field's Avro union branch if it cannot be inferred from the value, as for a long that fits an int, or an enum symbol that could be
-    /// a string.
+    /// Remembers a field's Avro union branch if it cannot be inferred from the value, as for a long that fits an int,
+    /// or an enum symbol that could be a string.
     /// </summary>
-    public void KeepBranch(object field, object union, int branch) => (_branches ??= [])[field] = (union, this[field], branch);
+    public void KeepBranch(object field, object union, int branch) =>
+        (_branches ??= [])[field] = (union, this[field], branch);
 
     /// <returns>The remembered union branch; -1 if there is none, or if the value has been replaced since.</returns>
     public int FindBranch(object field, object union, object? value)
@@ -59,8 +68,10 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
         public int GetHashCode(object? key) => key switch
         {
             null => 0,
-            // HashCode is seeded randomly in each process, so a record cannot be crafted to contain many colliding keys.
-            long or ulong or double => HashCode.Combine(Convert.ToDouble(key, System.Globalization.CultureInfo.InvariantCulture)),
+            // HashCode is seeded randomly in each process, so a record cannot be crafted to contain many colliding
+            // keys.
+            long or ulong or double =>
+                HashCode.Combine(Convert.ToDouble(key, System.Globalization.CultureInfo.InvariantCulture)),
             byte[] bytes => bytes.Length,
             ValueMap map => map.Count,
             IReadOnlyList<object?> list => list.Count,
@@ -69,7 +80,10 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     }
 }
 
-/// <summary>The items of an Avro array. It remembers the union branch of each item whose branch cannot be inferred from its value.</summary>
+/// <summary>
+/// The items of an Avro array. It remembers the union branch of each item whose branch cannot be inferred from its
+/// value.
+/// </summary>
 internal sealed class UnionList : List<object?>
 {
     private Dictionary<int, (object Union, int Branch)>? _branches;
@@ -87,7 +101,9 @@ internal sealed class UnionList : List<object?>
 
     /// <returns>The remembered union branch; -1 if it must be inferred from the item.</returns>
     public int FindBranch(int index, object union) =>
-        _branches is not null && _branches.TryGetValue(index, out var kept) && ReferenceEquals(kept.Union, union) ? kept.Branch : -1;
+        _branches is not null && _branches.TryGetValue(index, out var kept) && ReferenceEquals(kept.Union, union)
+            ? kept.Branch
+            : -1;
 }
 
 /// <summary>The default value of an unset field.</summary>

@@ -15,8 +15,10 @@ internal static class ValueOrder
             (null, null) => true,
             (byte[] a, byte[] b) => a.AsSpan().SequenceEqual(b),
             (ValueMap a, ValueMap b) =>
-                a.Count == b.Count && a.All(member => b.TryGetValue(member.Key, out var other) && AreEqual(member.Value, other)),
-            (IReadOnlyList<object?> a, IReadOnlyList<object?> b) => a.Count == b.Count && a.Zip(b).All(pair => AreEqual(pair.First, pair.Second)),
+                a.Count == b.Count
+                    && a.All(member => b.TryGetValue(member.Key, out var other) && AreEqual(member.Value, other)),
+            (IReadOnlyList<object?> a, IReadOnlyList<object?> b) =>
+                a.Count == b.Count && a.Zip(b).All(pair => AreEqual(pair.First, pair.Second)),
             _ => IsNumber(left) && IsNumber(right) ? CompareNumbers(left!, right!) == 0 : Equals(left, right),
         };
     }

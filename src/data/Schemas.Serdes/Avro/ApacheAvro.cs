@@ -9,12 +9,13 @@ namespace Milena.Schemas.Serdes;
 
 internal static class ApacheAvro
 {
-    public static bool IsLibraryType(Type type) => type == typeof(GenericRecord) || typeof(ISpecificRecord).IsAssignableFrom(type);
+    public static bool IsLibraryType(Type type) =>
+        type == typeof(GenericRecord) || typeof(ISpecificRecord).IsAssignableFrom(type);
 }
 
 /// <summary>
-/// Avro for the types of the Apache Avro library: <see cref="GenericRecord"/>, and classes that avrogen generated. These types carry their schemas,
-/// and the library reads and writes them.
+/// Avro for the types of the Apache Avro library: <see cref="GenericRecord"/>, and classes that avrogen generated.
+/// These types carry their schemas, and the library reads and writes them.
 /// </summary>
 internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
 {
@@ -73,7 +74,9 @@ internal sealed class ApacheAvro<T>(SchemaDefinition? schema) : DataFormat<T>
         return _byText.GetOrAdd(text, derived.WithOverride(schema));
     }
 
-    /// <returns>Null for an interface or abstract class: each record is then read as the class that its schema names.</returns>
+    /// <returns>
+    /// Null for an interface or abstract class: each record is then read as the class that its schema names.
+    /// </returns>
     private static global::Avro.Schema? GetGeneratedClassSchema()
     {
         if (typeof(T).IsInterface || typeof(T).IsAbstract)

@@ -1,6 +1,9 @@
 namespace Milena.Schemas.Serdes;
 
-/// <summary>The Avro name of a type, member or enum value, if it differs from the .NET name. A type's name includes its namespace.</summary>
+/// <summary>
+/// The Avro name of a type, member or enum value, if it differs from the .NET name. A type's name includes its
+/// namespace.
+/// </summary>
 [AttributeUsage(
     AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum
     | AttributeTargets.Property | AttributeTargets.Parameter | AttributeTargets.Field)]
@@ -11,14 +14,19 @@ public sealed class AvroNameAttribute(string name) : Attribute
 }
 
 /// <summary>Names that a type or member had in earlier schemas, so that data written then is still read.</summary>
-[AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum | AttributeTargets.Property | AttributeTargets.Parameter)]
+[AttributeUsage(
+    AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Enum | AttributeTargets.Property
+        | AttributeTargets.Parameter)]
 public sealed class AvroAliasAttribute(params string[] names) : Attribute
 {
     /// <summary>The earlier names.</summary>
     public IReadOnlyList<string> Names { get; } = names;
 }
 
-/// <summary>The Avro precision (total digits) and scale (digits after the point) of a <see cref="decimal"/>. The defaults are 29 and 14.</summary>
+/// <summary>
+/// The Avro precision (total digits) and scale (digits after the point) of a <see cref="decimal"/>. The defaults are 29
+/// and 14.
+/// </summary>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Parameter)]
 public sealed class AvroDecimalAttribute(int precision, int scale) : Attribute
 {

@@ -21,7 +21,8 @@ internal static class AvroLogical
 
     public static bool IsDate(AvroType type) => type.Kind == AvroKind.Int && type.LogicalType == AvroNames.DateType;
 
-    public static bool IsGuid(AvroType type) => type.Kind == AvroKind.String || (type.Kind == AvroKind.Fixed && type.Size == GuidSize);
+    public static bool IsGuid(AvroType type) =>
+        type.Kind == AvroKind.String || (type.Kind == AvroKind.Fixed && type.Size == GuidSize);
 
     /// <summary>The precision and scale of a decimal; null for other types.</summary>
     public static (int Precision, int Scale)? GetPrecisionAndScale(AvroType type)

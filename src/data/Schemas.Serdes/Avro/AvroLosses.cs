@@ -8,8 +8,9 @@ namespace Milena.Schemas.Serdes;
 
 /// <summary>Refuses a value that holds data for which the schema of its type has no field. Thread-safe.</summary>
 /// <remarks>
-/// A member that cannot be set is no loss if a reader gets the same value for it, as when the constructor computes it. So such a member is compared
-/// with that of a copy, which is made as a reader makes it. Types without such members pay one comparison of types.
+/// A member that cannot be set is no loss if a reader gets the same value for it, as when the constructor computes it.
+/// So such a member is compared with that of a copy, which is made as a reader makes it. Types without such members pay
+/// one comparison of types.
 /// </remarks>
 internal sealed class AvroLosses<T>
 {
@@ -81,7 +82,8 @@ internal sealed class AvroLosses<T>
         return declaredProperties.Any(declared => declared.Name == property.Name && declared.CanWrite);
     }
 
-    private static MemberInfo? FindMemberAddedBySubclass(Type derived) => GetDataMembers(derived).FirstOrDefault(IsDeclaredBySubclass);
+    private static MemberInfo? FindMemberAddedBySubclass(Type derived) =>
+        GetDataMembers(derived).FirstOrDefault(IsDeclaredBySubclass);
 
     private static bool IsDeclaredBySubclass(MemberInfo member)
     {
@@ -120,7 +122,8 @@ internal sealed class AvroLosses<T>
 
         var leftParts = GetItemsOrFieldValues(left).ToList();
         var rightParts = GetItemsOrFieldValues(right).ToList();
-        var areSame = leftParts.Count == rightParts.Count && leftParts.Zip(rightParts).All(pair => HaveEqualContents(pair.First, pair.Second, inProgress));
+        var areSame = leftParts.Count == rightParts.Count
+            && leftParts.Zip(rightParts).All(pair => HaveEqualContents(pair.First, pair.Second, inProgress));
         inProgress.Remove(left);
         return areSame;
     }
@@ -156,7 +159,8 @@ internal sealed class AvroLosses<T>
         }
 
         var inProgress = new HashSet<object>(ReferenceEqualityComparer.Instance) { value };
-        return _unmappedMembers.Find(member => !HaveEqualContents(GetMemberValue(member, value), GetMemberValue(member, copy), inProgress));
+        return _unmappedMembers.Find(
+            member => !HaveEqualContents(GetMemberValue(member, value), GetMemberValue(member, copy), inProgress));
     }
 
     private object ConstructCopy(object value)

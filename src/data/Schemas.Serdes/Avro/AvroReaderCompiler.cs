@@ -3,10 +3,13 @@ using System.Reflection;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Compiles code that reads data of one schema as a .NET type, so that reading a record needs no reflection.</summary>
+/// <summary>
+/// Compiles code that reads data of one schema as a .NET type, so that reading a record needs no reflection.
+/// </summary>
 /// <remarks>
-/// Follows Avro's schema resolution, with the .NET type in place of the reader's schema. It is more lenient if no data is lost: record names are not
-/// compared, field names are compared ignoring case, and a long may be read as an int if it fits.
+/// Follows Avro's schema resolution, with the .NET type in place of the reader's schema. It is more lenient if no data
+/// is lost: record names are not compared, field names are compared ignoring case, and a long may be read as an int if
+/// it fits.
 /// </remarks>
 internal sealed class AvroReaderCompiler
 {
@@ -16,10 +19,12 @@ internal sealed class AvroReaderCompiler
     private readonly ParameterExpression _data = Expression.Parameter(typeof(AvroDecoder).MakeByRefType(), "data");
 
     /// <exception cref="InvalidSchemaException">No data of the schema can be read as the type.</exception>
-    public static AvroRead<T> Compile<T>(AvroType writer, ClrType type) => (AvroRead<T>)new AvroReaderCompiler().Compile(writer, type);
+    public static AvroRead<T> Compile<T>(AvroType writer, ClrType type) =>
+        (AvroRead<T>)new AvroReaderCompiler().Compile(writer, type);
 
     private Delegate Compile(AvroType writer, ClrType type) =>
-        Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), BuildValueRead(writer, type), _data).Compile();
+        Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), BuildValueRead(writer, type), _data)
+            .Compile();
 
     /// <returns>An expression of the declared type, which may be a nullable value type.</returns>
     private Expression BuildValueRead(AvroType writer, ClrType type)
@@ -117,7 +122,8 @@ internal sealed class AvroReaderCompiler
             }
             catch (InvalidSchemaException e)
             {
-                // A member that compiled successfully may already refer to this reader, so the reader needs a body that fails.
+                // A member that compiled successfully may already refer to this reader, so the reader needs a body that
+                // fails.
                 _mismatches[(writer, type)] = e.Message;
                 SetBody(BuildFailure(type, e.Message));
                 throw;
@@ -222,7 +228,12 @@ internal sealed class AvroReaderCompiler
     {
         var item = type.Item!;
         return Expression.Convert(
-            Expression.Call(typeof(CompiledAvroHelpers), method, [item.Declared], _data, Expression.Constant(Compile(writer.Parts[0], item))),
+            Expression.Call(
+                typeof(CompiledAvroHelpers),
+                method,
+                [item.Declared],
+                _data,
+                Expression.Constant(Compile(writer.Parts[0], item))),
             type.Type);
     }
 
@@ -230,7 +241,9 @@ internal sealed class AvroReaderCompiler
     {
         var values = Array.CreateInstance(type, writer.Symbols.Count);
         var isKnown = new bool[writer.Symbols.Count];
-        var readerSymbols = type == typeof(string) ? [.. writer.Symbols.Select(symbol => (symbol, (object)symbol))] : AvroTypeSchema.GetEnumSymbols(type);
+        var readerSymbols = type == typeof(string)
+            ? [.. writer.Symbols.Select(symbol => (symbol, (object)symbol))]
+            : AvroTypeSchema.GetEnumSymbols(type);
         var byName = readerSymbols.DistinctBy(symbol => symbol.Name).ToDictionary();
         var defaultSymbol = ClrTypes.FindDeclaredSchema(type)?.Type.DefaultSymbol;
         var fallback = defaultSymbol is null ? null : byName.GetValueOrDefault(defaultSymbol);
@@ -335,21 +348,30 @@ internal sealed class AvroReaderCompiler
         AvroKind.Long => CallDecoder(nameof(AvroDecoder.ReadLong)),
         AvroKind.Float => CallDecoder(nameof(AvroDecoder.ReadFloat)),
         AvroKind.Double => CallDecoder(nameof(AvroDecoder.ReadDouble)),
-        AvroKind.String => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadString), null, _data),
-        AvroKind.Bytes => Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
+        AvroKind.String =>
+            Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadString), null, _data),
+        AvroKind.Bytes =>
+            Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
         AvroKind.Fixed =>
-            Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadFixed), null, _data, Expression.Constant(writer.Size)),
+            Expression.Call(
+                typeof(CompiledAvroHelpers),
+                nameof(CompiledAvroHelpers.ReadFixed),
+                null,
+                _data,
+                Expression.Constant(writer.Size)),
         _ => null,
     };
 
     private MethodCallExpression CallDecoder(string method, params Expression[] arguments) =>
-        Expression.Call(_data, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
+        Expression.Call(
+            _data, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
     private static MethodCallExpression BuildFailure(Type type, string problem) =>
-        Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [type], Expression.Constant(problem));
+        Expression.Call(
+            typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [type], Expression.Constant(problem));
 
     private static Expression ConvertToDeclaredType(Expression value, ClrType type) =>
         value.Type == type.Declared ? value : Expression.Convert(value, type.Declared);

@@ -9,7 +9,10 @@ namespace Milena.Schemas.Serdes;
 /// <summary>Derives an Avro schema from a .NET type.</summary>
 internal sealed class AvroTypeSchema
 {
-    private static readonly JsonSerializerOptions RelaxedEscaping = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions RelaxedEscaping = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly Dictionary<string, Type> _definedTypes = [];
 
@@ -20,21 +23,25 @@ internal sealed class AvroTypeSchema
     public static IReadOnlyList<(string Name, object Value)> GetEnumSymbols(Type type) =>
     [
         .. type.GetFields(BindingFlags.Public | BindingFlags.Static)
-            .Select(field => (field.GetCustomAttribute<AvroNameAttribute>()?.Name ?? field.Name, field.GetValue(null)!)),
+            .Select(
+                field => (field.GetCustomAttribute<AvroNameAttribute>()?.Name ?? field.Name, field.GetValue(null)!)),
     ];
 
-    private JsonNode WriteType(ClrType type) => type.IsNullable ? new JsonArray("null", WriteNonNullType(type)) : WriteNonNullType(type);
+    private JsonNode WriteType(ClrType type) =>
+        type.IsNullable ? new JsonArray("null", WriteNonNullType(type)) : WriteNonNullType(type);
 
     private JsonNode WriteNonNullType(ClrType type) => type.Kind switch
     {
         ClrKind.List => new JsonObject { ["type"] = "array", ["items"] = WriteType(type.Item!) },
         ClrKind.Map => new JsonObject { ["type"] = "map", ["values"] = WriteType(type.Item!) },
-        ClrKind.Enum => DefineOrReferenceNamedType(ClrTypes.GetAvroName(type.Type), type.Type, [], name => new JsonObject
-        {
-            ["type"] = "enum",
-            ["name"] = name,
-            ["symbols"] = new JsonArray([.. GetEnumSymbols(type.Type).Select(symbol => JsonValue.Create(symbol.Name))]),
-        }),
+        ClrKind.Enum => DefineOrReferenceNamedType(
+            ClrTypes.GetAvroName(type.Type), type.Type, [], name => new JsonObject
+            {
+                ["type"] = "enum",
+                ["name"] = name,
+                ["symbols"] = new JsonArray(
+                    [.. GetEnumSymbols(type.Type).Select(symbol => JsonValue.Create(symbol.Name))]),
+            }),
         ClrKind.Record => WriteRecord(ClrTypes.GetRecord(type.Type)),
         _ => WritePrimitive(type),
     };
@@ -48,18 +55,28 @@ internal sealed class AvroTypeSchema
         var scalar when scalar == typeof(byte[]) => "bytes",
         var scalar when scalar == typeof(uint) || scalar == typeof(long) || scalar.IsEnum => "long",
         var scalar when scalar == typeof(Guid) => WriteLogicalType("string", "uuid"),
-        var scalar when scalar == typeof(DateTime) || scalar == typeof(DateTimeOffset) => WriteLogicalType("long", "timestamp-micros"),
+        var scalar when scalar == typeof(DateTime) || scalar == typeof(DateTimeOffset) =>
+            WriteLogicalType("long", "timestamp-micros"),
         var scalar when scalar == typeof(DateOnly) => WriteLogicalType("int", "date"),
-        var scalar when scalar == typeof(TimeOnly) || scalar == typeof(TimeSpan) => WriteLogicalType("long", "time-micros"),
+        var scalar when scalar == typeof(TimeOnly) || scalar == typeof(TimeSpan) =>
+            WriteLogicalType("long", "time-micros"),
         var scalar when scalar == typeof(decimal) =>
-            new JsonObject { ["type"] = "bytes", ["logicalType"] = "decimal", ["precision"] = type.Precision, ["scale"] = type.Scale },
+            new JsonObject
+            {
+                ["type"] = "bytes",
+                ["logicalType"] = "decimal",
+                ["precision"] = type.Precision,
+                ["scale"] = type.Scale,
+            },
         _ => "int",
     };
 
-    private static JsonObject WriteLogicalType(string type, string logical) => new() { ["type"] = type, ["logicalType"] = logical };
+    private static JsonObject WriteLogicalType(string type, string logical) =>
+        new() { ["type"] = type, ["logicalType"] = logical };
 
     private JsonNode WriteRecord(ClrRecord record) =>
-        DefineOrReferenceNamedType(record.Name, record.Type, record.Aliases, name => WriteRecordDefinition(name, record));
+        DefineOrReferenceNamedType(
+            record.Name, record.Type, record.Aliases, name => WriteRecordDefinition(name, record));
 
     private JsonObject WriteRecordDefinition(string name, ClrRecord record)
     {
@@ -68,7 +85,9 @@ internal sealed class AvroTypeSchema
         {
             // The default of a union must match its first branch.
             var putsNullLast = member is { HasDefault: true, Default: not null, Type.IsNullable: true };
-            var fieldType = putsNullLast ? new JsonArray(WriteNonNullType(member.Type), "null") : WriteType(member.Type);
+            var fieldType = putsNullLast
+                ? new JsonArray(WriteNonNullType(member.Type), "null")
+                : WriteType(member.Type);
             fields.Add(WriteField(member, fieldType));
         }
 
@@ -91,7 +110,8 @@ internal sealed class AvroTypeSchema
         return field;
     }
 
-    private JsonNode DefineOrReferenceNamedType(string name, Type type, IReadOnlyList<string> aliases, Func<string, JsonObject> write)
+    private JsonNode DefineOrReferenceNamedType(
+        string name, Type type, IReadOnlyList<string> aliases, Func<string, JsonObject> write)
     {
         if (_definedTypes.TryGetValue(name, out var definedType))
         {

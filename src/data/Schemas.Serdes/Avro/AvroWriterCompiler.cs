@@ -4,8 +4,8 @@ using System.Reflection;
 namespace Milena.Schemas.Serdes;
 
 /// <summary>
-/// Compiles code that writes a .NET type as data of one schema, so that writing a record needs no reflection. The schema may be the
-/// type's own or another one.
+/// Compiles code that writes a .NET type as data of one schema, so that writing a record needs no reflection. The
+/// schema may be the type's own or another one.
 /// </summary>
 internal sealed class AvroWriterCompiler
 {
@@ -20,7 +20,11 @@ internal sealed class AvroWriterCompiler
     private Delegate Compile(AvroType schema, ClrType type, string place)
     {
         var value = Expression.Parameter(type.Declared, "value");
-        return Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type.Declared), BuildValueWrite(schema, type, value, place), value, _data).Compile();
+        return Expression.Lambda(
+            typeof(AvroWrite<>).MakeGenericType(type.Declared),
+            BuildValueWrite(schema, type, value, place),
+            value,
+            _data).Compile();
     }
 
     /// <param name="value">An expression of the declared type. It is evaluated more than once.</param>
@@ -43,7 +47,8 @@ internal sealed class AvroWriterCompiler
                 write = BuildNonNullWrite(branches[i], type, UnwrapNullable(value, type), place);
                 if (schema.Kind == AvroKind.Union)
                 {
-                    write = Expression.Block(CallEncoder(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
+                    write = Expression.Block(
+                        CallEncoder(nameof(AvroEncoder.WriteBranch), Expression.Constant(i)), write);
                 }
 
                 break;
@@ -111,17 +116,21 @@ internal sealed class AvroWriterCompiler
     private static string RemoveNamespace(string name) => name[(name.LastIndexOf('.') + 1)..];
 
     /// <param name="value">Not null.</param>
-    private Expression BuildNonNullWrite(AvroType schema, ClrType type, Expression value, string place) => (schema.Kind, type.Kind) switch
-    {
-        (AvroKind.Record, ClrKind.Record) => BuildRecordWrite(schema, type.Type, value),
-        (AvroKind.Array, ClrKind.List) => BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteList), schema, type.Item!, value, place),
-        (AvroKind.Map, ClrKind.Map) => BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
-        (AvroKind.Enum, ClrKind.Enum) => BuildEnumWrite(schema, type.Type, value, place),
-        (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) =>
-            CallHelper(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
-        (_, ClrKind.Value or ClrKind.Enum) => BuildPrimitiveWrite(schema, type, value) ?? throw CreateMismatchError(schema, type, place),
-        _ => throw CreateMismatchError(schema, type, place),
-    };
+    private Expression BuildNonNullWrite(AvroType schema, ClrType type, Expression value, string place) =>
+        (schema.Kind, type.Kind) switch
+        {
+            (AvroKind.Record, ClrKind.Record) => BuildRecordWrite(schema, type.Type, value),
+            (AvroKind.Array, ClrKind.List) =>
+                BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteList), schema, type.Item!, value, place),
+            (AvroKind.Map, ClrKind.Map) =>
+                BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
+            (AvroKind.Enum, ClrKind.Enum) => BuildEnumWrite(schema, type.Type, value, place),
+            (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) =>
+                CallHelper(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
+            (_, ClrKind.Value or ClrKind.Enum) =>
+                BuildPrimitiveWrite(schema, type, value) ?? throw CreateMismatchError(schema, type, place),
+            _ => throw CreateMismatchError(schema, type, place),
+        };
 
     private MethodCallExpression BuildRecordWrite(AvroType schema, Type type, Expression value)
     {
@@ -144,9 +153,11 @@ internal sealed class AvroWriterCompiler
             }
             catch (InvalidSchemaException e)
             {
-                // A member that compiled successfully may already refer to this writer, so the writer needs a body that fails.
+                // A member that compiled successfully may already refer to this writer, so the writer needs a body that
+                // fails.
                 _mismatches[(schema, type)] = e.Message;
-                body.SetValue(writer, Compile(type, Expression.Parameter(type, "value"), [], [BuildFailure(e.Message)]));
+                body.SetValue(
+                    writer, Compile(type, Expression.Parameter(type, "value"), [], [BuildFailure(e.Message)]));
                 throw;
             }
         }
@@ -172,7 +183,8 @@ internal sealed class AvroWriterCompiler
                 var variable = Expression.Variable(member.Type.Declared, member.Name);
                 variables.Add(variable);
                 steps.Add(Expression.Assign(variable, Expression.Property(value, member.Property)));
-                steps.Add(BuildValueWrite(field.Type, member.Type, variable, $"{record.Type.Name}.{member.Property.Name}"));
+                steps.Add(
+                    BuildValueWrite(field.Type, member.Type, variable, $"{record.Type.Name}.{member.Property.Name}"));
             }
             else if (field.Default is not null)
             {
@@ -189,10 +201,16 @@ internal sealed class AvroWriterCompiler
         return Compile(record.Type, value, variables, steps);
     }
 
-    private Delegate Compile(Type type, ParameterExpression value, List<ParameterExpression> variables, List<Expression> steps) =>
-        Expression.Lambda(typeof(AvroWrite<>).MakeGenericType(type), Expression.Block(typeof(void), variables, steps), value, _data).Compile();
+    private Delegate Compile(
+        Type type, ParameterExpression value, List<ParameterExpression> variables, List<Expression> steps) =>
+        Expression.Lambda(
+            typeof(AvroWrite<>).MakeGenericType(type),
+            Expression.Block(typeof(void), variables, steps),
+            value,
+            _data).Compile();
 
-    private MethodCallExpression BuildCollectionWrite(string method, AvroType schema, ClrType item, Expression value, string place) =>
+    private MethodCallExpression BuildCollectionWrite(
+        string method, AvroType schema, ClrType item, Expression value, string place) =>
         Expression.Call(
             typeof(CompiledAvroHelpers), method, [item.Declared],
             value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _data);
@@ -237,7 +255,9 @@ internal sealed class AvroWriterCompiler
 
         if (source == typeof(DateOnly))
         {
-            return AvroLogical.IsDate(schema) ? BuildLongWrite(CallHelper(nameof(CompiledAvroHelpers.ToEpochDays), value)) : null;
+            return AvroLogical.IsDate(schema)
+                ? BuildLongWrite(CallHelper(nameof(CompiledAvroHelpers.ToEpochDays), value))
+                : null;
         }
 
         var isTimeOfDay = source == typeof(TimeOnly) || source == typeof(TimeSpan);
@@ -260,11 +280,14 @@ internal sealed class AvroWriterCompiler
             AvroKind.Long when isInteger => BuildLongWrite(value),
             AvroKind.Int when source == typeof(int) => BuildLongWrite(value),
             AvroKind.Int when isInteger => BuildLongWrite(Expression.ConvertChecked(value, typeof(int))),
-            AvroKind.Float when source == typeof(float) || isInteger => CallEncoder(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
+            AvroKind.Float when source == typeof(float) || isInteger =>
+                CallEncoder(nameof(AvroEncoder.WriteFloat), Expression.Convert(value, typeof(float))),
             AvroKind.Double when isFloatingPoint || isInteger =>
                 CallEncoder(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
-            AvroKind.String when source == typeof(string) => CallHelper(nameof(CompiledAvroHelpers.WriteString), value, _data),
-            AvroKind.Bytes when source == typeof(byte[]) => CallHelper(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
+            AvroKind.String when source == typeof(string) =>
+                CallHelper(nameof(CompiledAvroHelpers.WriteString), value, _data),
+            AvroKind.Bytes when source == typeof(byte[]) =>
+                CallHelper(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
             AvroKind.Fixed when source == typeof(byte[]) =>
                 CallHelper(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
             _ => null,
@@ -308,16 +331,22 @@ internal sealed class AvroWriterCompiler
         return CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), bytes, _data);
     }
 
-    private MethodCallExpression BuildLongWrite(Expression value) => CallEncoder(nameof(AvroEncoder.WriteLong), Expression.Convert(value, typeof(long)));
+    private MethodCallExpression BuildLongWrite(Expression value) =>
+        CallEncoder(nameof(AvroEncoder.WriteLong), Expression.Convert(value, typeof(long)));
 
     private MethodCallExpression CallEncoder(string method, params Expression[] arguments) =>
-        Expression.Call(_data, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
+        Expression.Call(
+            _data, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
 
     private static MethodCallExpression BuildFailure(string problem) =>
-        Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Fail), [typeof(long)], Expression.Constant(problem));
+        Expression.Call(
+            typeof(CompiledAvroHelpers),
+            nameof(CompiledAvroHelpers.Fail),
+            [typeof(long)],
+            Expression.Constant(problem));
 
     private static InvalidSchemaException CreateMismatchError(AvroType schema, ClrType type, string place)
     {

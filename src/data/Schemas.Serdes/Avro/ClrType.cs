@@ -35,10 +35,15 @@ internal sealed record ClrType(Type Type, bool IsNullable, ClrKind Kind, ClrType
 /// <param name="Name">The full name, including the namespace.</param>
 /// <param name="Constructor">Null for a struct without a constructor.</param>
 internal sealed record ClrRecord(
-    Type Type, string Name, IReadOnlyList<string> Aliases, ConstructorInfo? Constructor, IReadOnlyList<ClrMember> Members)
+    Type Type,
+    string Name,
+    IReadOnlyList<string> Aliases,
+    ConstructorInfo? Constructor,
+    IReadOnlyList<ClrMember> Members)
 {
     /// <summary>
-    /// Finds the member for a schema field: by name, then by alias, then ignoring case, because other languages start field names in lower case.
+    /// Finds the member for a schema field: by name, then by alias, then ignoring case, because other languages start
+    /// field names in lower case.
     /// </summary>
     public ClrMember? FindMember(string field, IReadOnlyList<string> fieldAliases) =>
         Members.FirstOrDefault(member => member.Name == field)
@@ -48,6 +53,14 @@ internal sealed record ClrRecord(
 }
 
 /// <param name="Parameter">The constructor parameter that sets the property, if there is one.</param>
-/// <param name="HasDefault">Whether the field may be missing in the data. The member is then set to <paramref name="Default"/>.</param>
+/// <param name="HasDefault">
+/// Whether the field may be missing in the data. The member is then set to <paramref name="Default"/>.
+/// </param>
 internal sealed record ClrMember(
-    string Name, IReadOnlyList<string> Aliases, PropertyInfo Property, ClrType Type, ParameterInfo? Parameter, bool HasDefault, object? Default);
+    string Name,
+    IReadOnlyList<string> Aliases,
+    PropertyInfo Property,
+    ClrType Type,
+    ParameterInfo? Parameter,
+    bool HasDefault,
+    object? Default);

@@ -12,7 +12,8 @@ internal static class ClrTypes
 {
     private static readonly HashSet<Type> ScalarTypes =
     [
-        typeof(bool), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint), typeof(long),
+        typeof(bool), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint),
+        typeof(long),
         typeof(float), typeof(double),
         typeof(string), typeof(byte[]), typeof(decimal), typeof(Guid), typeof(DateTime), typeof(DateTimeOffset),
         typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan),
@@ -21,7 +22,8 @@ internal static class ClrTypes
     private static readonly ConcurrentDictionary<Type, ClrRecord> Records = new();
 
     /// <exception cref="NotSupportedException">The type has no Avro equivalent.</exception>
-    public static ClrType MapType(Type type) => MapType(type, nullability: null, isNullable: Nullable.GetUnderlyingType(type) is not null);
+    public static ClrType MapType(Type type) =>
+        MapType(type, nullability: null, isNullable: Nullable.GetUnderlyingType(type) is not null);
 
     /// <exception cref="NotSupportedException">A member of the type has no Avro equivalent.</exception>
     public static ClrRecord GetRecord(Type type) => Records.GetOrAdd(type, ReadRecord);
@@ -38,7 +40,10 @@ internal static class ClrTypes
         return (AvroSchema)ParsedSchema.Parse(SchemaFormat.Avro, attribute.Text);
     }
 
-    /// <summary>Refuses a type that has its data only in fields, such as a tuple or a <c>BigInteger</c>. A type without any data passes.</summary>
+    /// <summary>
+    /// Refuses a type that has its data only in fields, such as a tuple or a <c>BigInteger</c>. A type without any data
+    /// passes.
+    /// </summary>
     /// <param name="written">How many of its members a format writes.</param>
     /// <exception cref="NotSupportedException">All values would be written alike.</exception>
     public static void CheckKeepsData(Type type, int written)
@@ -74,7 +79,8 @@ internal static class ClrTypes
 
         if (type.IsArray && type.GetArrayRank() == 1)
         {
-            return new ClrType(type, isNullable, ClrKind.List, MapItemType(type.GetElementType()!, nullability?.ElementType));
+            return new ClrType(
+                type, isNullable, ClrKind.List, MapItemType(type.GetElementType()!, nullability?.ElementType));
         }
 
         if (type.IsGenericType)
@@ -82,12 +88,16 @@ internal static class ClrTypes
             var arguments = type.GetGenericArguments();
             if (arguments.Length == 1 && IsListOrSet(type, arguments[0]))
             {
-                return new ClrType(type, isNullable, ClrKind.List, MapItemType(arguments[0], nullability?.GenericTypeArguments[0]));
+                return new ClrType(
+                    type, isNullable, ClrKind.List, MapItemType(arguments[0], nullability?.GenericTypeArguments[0]));
             }
 
-            if (arguments.Length == 2 && arguments[0] == typeof(string) && type.IsAssignableFrom(typeof(Dictionary<,>).MakeGenericType(arguments)))
+            if (arguments.Length == 2
+                && arguments[0] == typeof(string)
+                && type.IsAssignableFrom(typeof(Dictionary<,>).MakeGenericType(arguments)))
             {
-                return new ClrType(type, isNullable, ClrKind.Map, MapItemType(arguments[1], nullability?.GenericTypeArguments[1]));
+                return new ClrType(
+                    type, isNullable, ClrKind.Map, MapItemType(arguments[1], nullability?.GenericTypeArguments[1]));
             }
         }
 
@@ -119,7 +129,9 @@ internal static class ClrTypes
         return MapType(type, nullability, isNullable);
     }
 
-    /// <remarks>In code that was compiled without nullable reference types, every reference counts as nullable.</remarks>
+    /// <remarks>
+    /// In code that was compiled without nullable reference types, every reference counts as nullable.
+    /// </remarks>
     private static bool IsNullable(NullabilityInfo nullability)
     {
         if (nullability.Type.IsValueType)
@@ -150,7 +162,8 @@ internal static class ClrTypes
         var members = new List<ClrMember>();
         foreach (var property in properties)
         {
-            var parameter = parameters.FirstOrDefault(candidate => FindMatchingProperty(candidate, properties) == property);
+            var parameter = parameters.FirstOrDefault(
+                candidate => FindMatchingProperty(candidate, properties) == property);
             // A property that cannot be set is computed from others, so it does not become a field.
             if (parameter is not null || property.SetMethod is { IsPublic: true })
             {
@@ -159,7 +172,8 @@ internal static class ClrTypes
         }
 
         CheckKeepsData(type, members.Count);
-        return new ClrRecord(type, GetAvroName(type), type.GetCustomAttribute<AvroAliasAttribute>()?.Names ?? [], constructor, members);
+        return new ClrRecord(
+            type, GetAvroName(type), type.GetCustomAttribute<AvroAliasAttribute>()?.Names ?? [], constructor, members);
     }
 
     private static bool IsSerializableProperty(PropertyInfo property) =>
@@ -184,7 +198,8 @@ internal static class ClrTypes
         bool HasMatchingProperty(ParameterInfo parameter) => FindMatchingProperty(parameter, properties) is not null;
     }
 
-    private static ClrMember ReadMember(PropertyInfo property, ParameterInfo? parameter, NullabilityInfoContext nullability)
+    private static ClrMember ReadMember(
+        PropertyInfo property, ParameterInfo? parameter, NullabilityInfoContext nullability)
     {
         var state = nullability.Create(property);
         var type = MapType(property.PropertyType, state, IsNullable(state));
@@ -194,7 +209,8 @@ internal static class ClrTypes
         }
 
         var value = FindDeclaredDefault(property, parameter);
-        // Reflection also reports null as the default of "Guid id = default". Null counts as a default only for a nullable type.
+        // Reflection also reports null as the default of "Guid id = default". Null counts as a default only for a
+        // nullable type.
         var hasDefault = type.IsNullable;
         if (value is not null)
         {
@@ -217,7 +233,9 @@ internal static class ClrTypes
         return parameter is { HasDefaultValue: true } ? parameter.DefaultValue : null;
     }
 
-    /// <summary>Converts a default value to the member's type. For example, an attribute may give an int for a double.</summary>
+    /// <summary>
+    /// Converts a default value to the member's type. For example, an attribute may give an int for a double.
+    /// </summary>
     /// <returns>False if a schema cannot express the default.</returns>
     private static bool TryConvertDefault(ref object value, Type type)
     {
@@ -234,12 +252,15 @@ internal static class ClrTypes
         return value.GetType() == type && supportsDefault;
     }
 
-    /// <summary>Finds an attribute on a property or on its constructor parameter, where positional records have it.</summary>
+    /// <summary>
+    /// Finds an attribute on a property or on its constructor parameter, where positional records have it.
+    /// </summary>
     private static T? FindAttribute<T>(PropertyInfo property, ParameterInfo? parameter)
         where T : Attribute => property.GetCustomAttribute<T>() ?? parameter?.GetCustomAttribute<T>();
 
     /// <summary>
-    /// A type's full Avro name. The name of a generic type includes its arguments: <c>Page&lt;User&gt;</c> becomes <c>PageOfUser</c>.
+    /// A type's full Avro name. The name of a generic type includes its arguments: <c>Page&lt;User&gt;</c> becomes
+    /// <c>PageOfUser</c>.
     /// </summary>
     public static string GetAvroName(Type type)
     {
@@ -266,10 +287,12 @@ internal static class ClrTypes
 
     private static PropertyInfo? FindMatchingProperty(ParameterInfo parameter, List<PropertyInfo> properties) =>
         properties.Find(property =>
-            property.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase) && property.PropertyType == parameter.ParameterType);
+            property.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase)
+                && property.PropertyType == parameter.ParameterType);
 
     private static bool IsCopyConstructor(ConstructorInfo constructor, Type type) =>
         constructor.GetParameters() is [var parameter] && parameter.ParameterType == type;
 
-    private static int GetInheritanceDepth(Type type) => type.BaseType is { } baseType ? GetInheritanceDepth(baseType) + 1 : 0;
+    private static int GetInheritanceDepth(Type type) =>
+        type.BaseType is { } baseType ? GetInheritanceDepth(baseType) + 1 : 0;
 }

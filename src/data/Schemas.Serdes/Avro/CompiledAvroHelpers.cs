@@ -177,7 +177,8 @@ internal static class CompiledAvroHelpers
     /// <param name="unit">The unit in ticks; less than one for nanoseconds.</param>
     /// <param name="epochTicks">The ticks that the value 0 stands for.</param>
     /// <param name="rangeDescription">The range of the .NET type, for the error message.</param>
-    private static long ToTicksInRange(long value, double unit, long epochTicks, long min, long max, string rangeDescription)
+    private static long ToTicksInRange(
+        long value, double unit, long epochTicks, long min, long max, string rangeDescription)
     {
         var ticksSinceEpoch = unit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)unit;
         var ticks = ticksSinceEpoch + epochTicks;
@@ -202,28 +203,40 @@ internal static class CompiledAvroHelpers
     }
 
     public static DateTime ToDateTime(long value, double unit) =>
-        new(ToTicksInRange(value, unit, DateTime.UnixEpoch.Ticks, 0, DateTime.MaxValue.Ticks, "a time of the years 1 to 9999"), DateTimeKind.Utc);
+        new(ToTicksInRange(
+            value,
+            unit,
+            DateTime.UnixEpoch.Ticks,
+            0,
+            DateTime.MaxValue.Ticks,
+            "a time of the years 1 to 9999"), DateTimeKind.Utc);
 
     public static DateTimeOffset ToDateTimeOffset(long value, double unit) => new(ToDateTime(value, unit));
 
-    /// <remarks>A time of unspecified kind counts as UTC, so that the data does not depend on the machine's time zone.</remarks>
+    /// <remarks>
+    /// A time of unspecified kind counts as UTC, so that the data does not depend on the machine's time zone.
+    /// </remarks>
     public static long UnitsOf(DateTime time, double unit)
     {
         var utcTime = time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
         return UnitsOf(utcTime.Ticks - DateTime.UnixEpoch.Ticks, unit);
     }
 
-    public static long UnitsOf(DateTimeOffset time, double unit) => UnitsOf(time.UtcTicks - DateTime.UnixEpoch.Ticks, unit);
+    public static long UnitsOf(DateTimeOffset time, double unit) =>
+        UnitsOf(time.UtcTicks - DateTime.UnixEpoch.Ticks, unit);
 
     public static DateOnly ToDateOnly(int days) => DateOnly.FromDateTime(ToDateTime(days, TimeSpan.TicksPerDay));
 
-    public static int ToEpochDays(DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
+    public static int ToEpochDays(DateOnly date) =>
+        date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
 
-    public static TimeOnly ToTimeOnly(long value, double unit) => new(ToTicksInRange(value, unit, 0, 0, TimeOnly.MaxValue.Ticks, "a time before 24:00"));
+    public static TimeOnly ToTimeOnly(long value, double unit) =>
+        new(ToTicksInRange(value, unit, 0, 0, TimeOnly.MaxValue.Ticks, "a time before 24:00"));
 
     public static long UnitsOf(TimeOnly time, double unit) => UnitsOf(time.Ticks, unit);
 
-    public static TimeSpan ToTimeSpan(long value, double unit) => new(ToTicksInRange(value, unit, 0, long.MinValue, long.MaxValue, "a duration"));
+    public static TimeSpan ToTimeSpan(long value, double unit) =>
+        new(ToTicksInRange(value, unit, 0, long.MinValue, long.MaxValue, "a duration"));
 
     public static long UnitsOf(TimeSpan time, double unit)
     {
@@ -236,7 +249,9 @@ internal static class CompiledAvroHelpers
         return UnitsOf(time.Ticks, unit);
     }
 
-    /// <param name="keepsZeros">Whether the result has the schema's scale, if a decimal can hold that many digits.</param>
+    /// <param name="keepsZeros">
+    /// Whether the result has the schema's scale, if a decimal can hold that many digits.
+    /// </param>
     public static decimal ToDecimal(byte[] bytes, int scale, bool keepsZeros)
     {
         if (bytes.Length > MaxDecimalBytes)
@@ -254,7 +269,8 @@ internal static class CompiledAvroHelpers
         var integerPart = BigInteger.DivRem(unscaled, magnitude, out var remainder);
         if (BigInteger.Abs(integerPart) > (BigInteger)decimal.MaxValue)
         {
-            throw new FormatException($"{unscaled}E-{scale} is too large for a decimal. Let the member be a byte[] to read its digits.");
+            throw new FormatException(
+                $"{unscaled}E-{scale} is too large for a decimal. Let the member be a byte[] to read its digits.");
         }
 
         // Convert the two parts separately, because the unscaled value may have more digits than a decimal.
@@ -319,9 +335,12 @@ internal static class CompiledAvroHelpers
         return padded;
     }
 
-    public static void ThrowNull(string what) => throw new FormatException($"{what} is null, and its schema has no null there.");
+    public static void ThrowNull(string what) =>
+        throw new FormatException($"{what} is null, and its schema has no null there.");
 
-    /// <summary>Prevents a stack overflow while compiling: types that refer to each other can form a long chain.</summary>
+    /// <summary>
+    /// Prevents a stack overflow while compiling: types that refer to each other can form a long chain.
+    /// </summary>
     public static void CheckDepth()
     {
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
@@ -333,7 +352,9 @@ internal static class CompiledAvroHelpers
     public static T Fail<T>(string problem) => throw new FormatException(problem);
 }
 
-/// <summary>Handles one record type. Compiled code calls it for each nested record, which makes recursive types possible.</summary>
+/// <summary>
+/// Handles one record type. Compiled code calls it for each nested record, which makes recursive types possible.
+/// </summary>
 internal sealed class AvroRecordReader<T>
 {
     public AvroRead<T> Body { get; set; } = null!;

@@ -9,7 +9,8 @@ internal sealed class PlainAvro<T> : DataFormat<T>
     /// <exception cref="NotSupportedException">A part of the type has no Avro equivalent.</exception>
     public PlainAvro(SchemaDefinition? schema)
     {
-        var text = schema?.Text ?? ClrTypes.FindDeclaredSchema(typeof(T))?.CanonicalText ?? AvroTypeSchema.Derive(_type);
+        var text = schema?.Text
+            ?? ClrTypes.FindDeclaredSchema(typeof(T))?.CanonicalText ?? AvroTypeSchema.Derive(_type);
         var recordName = _type.Kind == ClrKind.Record ? ClrTypes.GetAvroName(_type.Type) : null;
         _schema = new ValueSchema(new SchemaDefinition(SchemaFormat.Avro, text), recordName).WithOverride(schema);
     }

@@ -2,10 +2,14 @@ using System.Security.Cryptography;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Encrypts and decrypts data keys with a key that never leaves it, as a cloud's key management service or a vault does.</summary>
+/// <summary>
+/// Encrypts and decrypts data keys with a key that never leaves it, as a cloud's key management service or a vault
+/// does.
+/// </summary>
 /// <remarks>
-/// It is called when a data key is created or fetched, not for each record, and from several threads. A <see cref="CryptographicException"/> means
-/// that the key cannot be used, and fails the rule. Any other exception fails the call, and the next call tries again.
+/// It is called when a data key is created or fetched, not for each record, and from several threads. A
+/// <see cref="CryptographicException"/> means that the key cannot be used, and fails the rule. Any other exception
+/// fails the call, and the next call tries again.
 /// </remarks>
 public interface IKeyService
 {

@@ -3,10 +3,14 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Holds decrypted data keys for a limited time, so that a key that is deleted in the registry stops working. Thread-safe.</summary>
+/// <summary>
+/// Holds decrypted data keys for a limited time, so that a key that is deleted in the registry stops working.
+/// Thread-safe.
+/// </summary>
 /// <remarks>
-/// A serde prepares a record asynchronously, and then writes or reads it at once. The preparation fetches every key that is older than
-/// <see cref="SchemaRegistryOptions.KeyMaxAge"/>, and fails if the registry does not respond. Writing and reading use only cached keys.
+/// A serde prepares a record asynchronously, and then writes or reads it at once. The preparation fetches every key
+/// that is older than <see cref="SchemaRegistryOptions.KeyMaxAge"/>, and fails if the registry does not respond.
+/// Writing and reading use only cached keys.
 /// </remarks>
 internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions options)
 {
@@ -21,9 +25,12 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
     /// <summary>Fetches the keys that rules need for one record.</summary>
     /// <param name="names">The key of each rule, as in <see cref="DataRules.Keys"/>.</param>
-    /// <param name="run">Runs the rules on the record. Only called if a key depends on the record, to find out which it is.</param>
+    /// <param name="run">
+    /// Runs the rules on the record. Only called if a key depends on the record, to find out which it is.
+    /// </param>
     /// <exception cref="RegistryException">The registry does not respond.</exception>
-    public async ValueTask PrepareAsync(string subject, IReadOnlyList<KeyName?> names, Action<IDataKeys> run, CancellationToken cancellation)
+    public async ValueTask PrepareAsync(
+        string subject, IReadOnlyList<KeyName?> names, Action<IDataKeys> run, CancellationToken cancellation)
     {
         var dependsOnRecord = names.Contains(null);
         if (!dependsOnRecord)
@@ -48,20 +55,27 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
             // A rule writes with one key. Without this limit, each further run would create another.
             if (writeKeyCount > names.Count)
             {
-                throw new FormatException("The field that names the owner of the key changes each time that the value is serialized.");
+                throw new FormatException(
+                    "The field that names the owner of the key changes each time that the value is serialized.");
             }
 
             await StartOrJoinFetchAsync(subject, missing, cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <summary>The absence of a key is never fresh: a writer may create the key at any moment, and its records must be readable at once.</summary>
+    /// <summary>
+    /// The absence of a key is never fresh: a writer may create the key at any moment, and its records must be readable
+    /// at once.
+    /// </summary>
     private bool IsFresh(string subject, KeyName name) =>
-        _entries.TryGetValue((subject, name), out var entry) && !entry.IsAbsent && options.Time.GetElapsedTime(entry.AskedAt) < options.KeyMaxAge;
+        _entries.TryGetValue((subject, name), out var entry)
+        && !entry.IsAbsent
+        && options.Time.GetElapsedTime(entry.AskedAt) < options.KeyMaxAge;
 
     private Task StartOrJoinFetchAsync(string subject, KeyName name, CancellationToken cancellation)
     {
-        var fetch = _pendingFetches.GetOrAdd((subject, name), key => new Lazy<Task>(() => FetchAndCacheKeyAsync(key.Subject, key.Name)));
+        var fetch = _pendingFetches.GetOrAdd(
+            (subject, name), key => new Lazy<Task>(() => FetchAndCacheKeyAsync(key.Subject, key.Name)));
         return fetch.Value.WaitAsync(cancellation);
     }
 
@@ -97,7 +111,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         }
     }
 
-    private bool IsPastGracePeriod(Entry entry) => options.Time.GetElapsedTime(entry.AskedAt) - GracePeriod >= options.KeyMaxAge;
+    private bool IsPastGracePeriod(Entry entry) =>
+        options.Time.GetElapsedTime(entry.AskedAt) - GracePeriod >= options.KeyMaxAge;
 
     private DataKey GetCachedKey(string subject, KeyName name)
     {
@@ -146,7 +161,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
             }
             catch (Exception e) when (_missing is not null || e is FormatException)
             {
-                // A record that is refused here is refused again when it is written or read, and the rule's action is taken then.
+                // A record that is refused here is refused again when it is written or read, and the rule's action is
+                // taken then.
             }
 
             return _missing;

@@ -5,7 +5,10 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Gets data keys from a registry's <c>/dek-registry</c>, creates them for writers, and has them decrypted. It caches nothing.</summary>
+/// <summary>
+/// Gets data keys from a registry's <c>/dek-registry</c>, creates them for writers, and has them decrypted. It caches
+/// nothing.
+/// </summary>
 /// <remarks>A DEK is a data encryption key. A KEK is the key encryption key that protects it.</remarks>
 internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryOptions options)
 {
@@ -15,7 +18,9 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
     private const int LatestVersion = -1;
 
     /// <returns>Null if the registry has no such key to read with.</returns>
-    /// <exception cref="FormatException">The key cannot be used or created, and asking again at once will not change that.</exception>
+    /// <exception cref="FormatException">
+    /// The key cannot be used or created, and asking again at once will not change that.
+    /// </exception>
     /// <exception cref="RegistryException">The registry does not respond, or does not accept the login.</exception>
     public async Task<DataKey?> FetchAsync(string subject, KeyName name)
     {
@@ -45,7 +50,8 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         }
         catch (Exception e) when (IsPermanentFailure(e))
         {
-            throw new FormatException($"The data key of '{subject}' under the key '{name.Kek}' cannot be used: {e.Message}", e);
+            throw new FormatException(
+                $"The data key of '{subject}' under the key '{name.Kek}' cannot be used: {e.Message}", e);
         }
     }
 
@@ -125,7 +131,8 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
     {
         if (failure is RegistryException error)
         {
-            return GetHttpStatus(error) is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound
+            return GetHttpStatus(error) is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden
+                or HttpStatusCode.NotFound
                 or HttpStatusCode.RequestUriTooLong or HttpStatusCode.UnprocessableEntity;
         }
 
@@ -151,10 +158,12 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
     {
         if (name.KmsType is null || name.KmsKeyId is null)
         {
-            throw new FormatException($"The registry has no key '{name.Kek}', and the rule lacks encrypt.kms.type or encrypt.kms.key.id to create it.");
+            throw new FormatException(
+                $"The registry has no key '{name.Kek}', and the rule lacks encrypt.kms.type or encrypt.kms.key.id to create it.");
         }
 
-        return CreateOrGetKeyAsync(KeksPath, new KeyBody { Name = name.Kek, KmsType = name.KmsType, KmsKeyId = name.KmsKeyId }, path);
+        return CreateOrGetKeyAsync(
+            KeksPath, new KeyBody { Name = name.Kek, KmsType = name.KmsType, KmsKeyId = name.KmsKeyId }, path);
     }
 
     /// <param name="path">Where to read the key if another writer has created it first.</param>
@@ -167,7 +176,8 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         catch (RegistryException e) when (GetHttpStatus(e) == HttpStatusCode.Conflict)
         {
             return await FindKeyAsync(path).ConfigureAwait(false)
-                ?? throw new FormatException($"The key '{key.Name ?? key.Subject}' is deleted. Undelete it, or delete it permanently.", e);
+                ?? throw new FormatException(
+                    $"The key '{key.Name ?? key.Subject}' is deleted. Undelete it, or delete it permanently.", e);
         }
     }
 
@@ -183,10 +193,12 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         }
     }
 
-    private async Task<byte[]> CallKeyServiceAsync(string? kmsType, Func<IKeyService, CancellationToken, Task<byte[]>> call)
+    private async Task<byte[]> CallKeyServiceAsync(
+        string? kmsType, Func<IKeyService, CancellationToken, Task<byte[]>> call)
     {
-        var service = options.KeyServices.FirstOrDefault(keyService => keyService.KmsType == kmsType) ?? throw new FormatException(
-            $"{nameof(SchemaRegistryOptions)}.{nameof(SchemaRegistryOptions.KeyServices)} has no key service of the type '{kmsType}'.");
+        var service = options.KeyServices.FirstOrDefault(keyService => keyService.KmsType == kmsType)
+            ?? throw new FormatException(
+                $"{nameof(SchemaRegistryOptions)}.{nameof(SchemaRegistryOptions.KeyServices)} has no key service of the type '{kmsType}'.");
         using var timeout = new CancellationTokenSource(options.RequestTimeout, options.Time);
         try
         {
@@ -194,7 +206,10 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
         }
         catch (OperationCanceledException e) when (timeout.IsCancellationRequested)
         {
-            throw new RegistryException(0, $"The key service '{kmsType}' has not responded within {options.RequestTimeout.TotalSeconds:0.###} s.", e);
+            throw new RegistryException(
+                0,
+                $"The key service '{kmsType}' has not responded within {options.RequestTimeout.TotalSeconds:0.###} s.",
+                e);
         }
     }
 }

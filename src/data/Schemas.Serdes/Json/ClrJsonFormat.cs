@@ -23,7 +23,8 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
         options ??= JsonSerializerOptions.Default;
         options.MakeReadOnly(populateMissingResolver: true);
         _type = (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
-        var definition = schema ?? new SchemaDefinition(SchemaFormat.Json, SerializeWithTitle(_type.GetJsonSchemaAsNode(ExporterOptions)));
+        var definition = schema
+            ?? new SchemaDefinition(SchemaFormat.Json, SerializeWithTitle(_type.GetJsonSchemaAsNode(ExporterOptions)));
         _schema = new ValueSchema(definition, typeof(T).Name).WithOverride(schema);
     }
 
@@ -36,12 +37,19 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
     public override DataWriter<T> CreateWriter(ParsedSchema schema) => (value, destination) =>
     {
         using var json = new Utf8JsonWriter(
-            destination, new JsonWriterOptions { Encoder = _type.Options.Encoder, Indented = _type.Options.WriteIndented, SkipValidation = true });
+            destination,
+            new JsonWriterOptions
+            {
+                Encoder = _type.Options.Encoder,
+                Indented = _type.Options.WriteIndented,
+                SkipValidation = true,
+            });
         JsonSerializer.Serialize(json, value, _type);
     };
 
     public override DataReader<T> CreateReader(ParsedSchema? writer) =>
-        data => JsonSerializer.Deserialize(RecordJson.Repair(data), _type) ?? throw new FormatException("The JSON is null.");
+        data => JsonSerializer.Deserialize(RecordJson.Repair(data), _type)
+            ?? throw new FormatException("The JSON is null.");
 
     private static JsonNode CheckAndTransformNode(JsonSchemaExporterContext context, JsonNode node)
     {
@@ -56,7 +64,9 @@ internal sealed class ClrJsonFormat<T> : DataFormat<T>
         return ForbidAdditionalProperties(node);
     }
 
-    /// <summary>Forbids additional properties in an object. Only then do registries accept a later version that adds a property.</summary>
+    /// <summary>
+    /// Forbids additional properties in an object. Only then do registries accept a later version that adds a property.
+    /// </summary>
     private static JsonNode ForbidAdditionalProperties(JsonNode node)
     {
         if (node is not JsonObject schema || !schema.ContainsKey("properties"))

@@ -3,7 +3,9 @@ using Google.Protobuf.Reflection;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Protobuf for classes that protoc generated. The schema of such a class is the file that it was generated from.</summary>
+/// <summary>
+/// Protobuf for classes that protoc generated. The schema of such a class is the file that it was generated from.
+/// </summary>
 internal sealed class ProtobufMessages<T> : DataFormat<T>
     where T : class, IMessage<T>, new()
 {
@@ -25,7 +27,8 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
 
     public override ValueSchema SchemaOf(T value) => _schema;
 
-    public override DataWriter<T> CreateWriter(ParsedSchema schema) => static (value, destination) => value.WriteTo(destination);
+    public override DataWriter<T> CreateWriter(ParsedSchema schema) =>
+        static (value, destination) => value.WriteTo(destination);
 
     public override DataReader<T> CreateReader(ParsedSchema? writer) => _parser.ParseFrom;
 
@@ -38,7 +41,8 @@ internal sealed class ProtobufMessages<T> : DataFormat<T>
             indexes.Push(enclosing.Index);
         }
 
-        var importsToRegister = file.Dependencies.Where(import => !import.Name.StartsWith(BuiltInFilePrefix, StringComparison.Ordinal)).ToList();
+        var importsToRegister = file.Dependencies.Where(
+            import => !import.Name.StartsWith(BuiltInFilePrefix, StringComparison.Ordinal)).ToList();
         foreach (var import in importsToRegister.Where(import => !imports.ContainsKey(import.Name)))
         {
             imports[import.Name] = CreateFileSchema(import, message: null, imports);

@@ -8,7 +8,13 @@ internal sealed record SchemaRequest(string Schema, string? SchemaType, IReadOnl
 
 /// <summary>A registry's response about a schema. Each endpoint returns only some of the fields.</summary>
 internal sealed record SchemaResponse(
-    string? Subject, int? Version, int? Id, Guid? Guid, string? SchemaType, string? Schema, IReadOnlyList<SchemaReference>? References)
+    string? Subject,
+    int? Version,
+    int? Id,
+    Guid? Guid,
+    string? SchemaType,
+    string? Schema,
+    IReadOnlyList<SchemaReference>? References)
 {
     public JsonElement? Metadata { get; init; }
 
@@ -19,7 +25,10 @@ internal sealed record SchemaResponse(
     public string? CompatibilityPolicy { get; init; }
 }
 
-/// <summary>A key encryption key or a data key, in a request or a response of the key registry. Each has only some of the fields.</summary>
+/// <summary>
+/// A key encryption key or a data key, in a request or a response of the key registry. Each has only some of the
+/// fields.
+/// </summary>
 internal sealed class KeyBody
 {
     public string? Name { get; init; }
@@ -44,9 +53,12 @@ internal sealed class KeyBody
     public long? Ts { get; init; }
 }
 
-internal sealed record RegistryErrorResponse([property: JsonPropertyName("error_code")] int? ErrorCode, string? Message);
+internal sealed record RegistryErrorResponse(
+    [property: JsonPropertyName("error_code")] int? ErrorCode, string? Message);
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(SchemaRequest))]
 [JsonSerializable(typeof(SchemaResponse))]
 [JsonSerializable(typeof(KeyBody))]

@@ -34,7 +34,8 @@ internal sealed class RegistryConnection : IDisposable
             throw new FormatException("There is no URL of a schema registry, such as http://localhost:8081.");
         }
 
-        var handler = options.Handler ?? HttpClientFactory.CreateHandler(new HttpHandlerOptions { FollowsRedirects = true });
+        var handler = options.Handler
+            ?? HttpClientFactory.CreateHandler(new HttpHandlerOptions { FollowsRedirects = true });
         _http = HttpClientFactory.CreateClient(
             handler,
             new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan, MaxResponseBytes = MaxResponseBytes },
@@ -46,7 +47,9 @@ internal sealed class RegistryConnection : IDisposable
     /// <exception cref="RegistryException">The registry refuses the request, or no server serves it.</exception>
     public Task<SchemaResponse> SendAsync(string path, SchemaRequest? body, CancellationToken cancellation)
     {
-        var json = body is null ? null : JsonSerializer.SerializeToUtf8Bytes(body, RegistryBodies.Default.SchemaRequest);
+        var json = body is null
+            ? null
+            : JsonSerializer.SerializeToUtf8Bytes(body, RegistryBodies.Default.SchemaRequest);
         return SendAsync(path, json, RegistryBodies.Default.SchemaResponse, cancellation);
     }
 
@@ -68,7 +71,8 @@ internal sealed class RegistryConnection : IDisposable
         {
             foreach (var index in candidates.ToList())
             {
-                var (result, failure, isSlow) = await TrySendAsync(_servers[index], path, body, type, cancellation).ConfigureAwait(false);
+                var (result, failure, isSlow) = await TrySendAsync(_servers[index], path, body, type, cancellation)
+                    .ConfigureAwait(false);
                 if (result is not null)
                 {
                     _current = index;
@@ -86,8 +90,12 @@ internal sealed class RegistryConnection : IDisposable
             {
                 var all = failures.Values.ToList();
                 // Streams knows no registry. A retriable error among the causes tells it to try again.
-                var cause = new ClientException(ErrorCode.NetworkException, "No server of the registry could respond.", new AggregateException(all));
-                throw new RegistryException(all[^1].ErrorCode, string.Join(" ", all.Select(exception => exception.Message)), cause);
+                var cause = new ClientException(
+                    ErrorCode.NetworkException,
+                    "No server of the registry could respond.",
+                    new AggregateException(all));
+                throw new RegistryException(
+                    all[^1].ErrorCode, string.Join(" ", all.Select(exception => exception.Message)), cause);
             }
 
             await Task.Delay(backoff, _options.Time, cancellation).ConfigureAwait(false);
@@ -111,12 +119,15 @@ internal sealed class RegistryConnection : IDisposable
         {
             using var request = new HttpRequestMessage(method, new Uri(server.Url + path));
             request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue(MediaType.MediaType!));
-            // With this header, registries respond to a registration with the schema's rules and GUID, not only with its id.
+            // With this header, registries respond to a registration with the schema's rules and GUID, not only with
+            // its id.
             request.Headers.Add("Confluent-Accept-Unknown-Properties", "true");
             // A subject of the same name in another context has ids that mean other schemas to this client's readers.
             request.Headers.Add("Milena-Own-Context", "true");
             request.Headers.Authorization = await CreateAuthorizationAsync(server, either.Token).ConfigureAwait(false);
-            request.Content = body is null ? null : new ByteArrayContent(body) { Headers = { ContentType = MediaType } };
+            request.Content = body is null
+                ? null
+                : new ByteArrayContent(body) { Headers = { ContentType = MediaType } };
             using var response = await _http.SendAsync(request, either.Token).ConfigureAwait(false);
             var bytes = await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
             if (response.IsSuccessStatusCode)
@@ -126,12 +137,16 @@ internal sealed class RegistryConnection : IDisposable
                     return (result, null, false);
                 }
 
-                return (null, new RegistryException(0, $"{call} got a response that no schema registry gives: {FormatBodyExcerpt(bytes)}"), false);
+                return (null,
+                    new RegistryException(
+                        0, $"{call} got a response that no schema registry gives: {FormatBodyExcerpt(bytes)}"),
+                    false);
             }
 
             var error = ParseError(call, response.StatusCode, bytes);
             var isRetriable = response.StatusCode
-                is HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError;
+                is HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests
+                    or >= HttpStatusCode.InternalServerError;
             if (!isRetriable)
             {
                 throw error;
@@ -141,14 +156,17 @@ internal sealed class RegistryConnection : IDisposable
         }
         catch (HttpRequestException e)
         {
-            return (null, new RegistryException(0, $"The schema registry {server.Url} cannot be reached: {e.Message}", e), false);
+            return (null,
+                new RegistryException(0, $"The schema registry {server.Url} cannot be reached: {e.Message}", e), false);
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
             return (
                 null,
                 new RegistryException(
-                    0, $"The schema registry {server.Url} has not responded within {_options.RequestTimeout.TotalSeconds:0.###} s.", e),
+                    0,
+                    $"The schema registry {server.Url} has not responded within {_options.RequestTimeout.TotalSeconds:0.###} s.",
+                    e),
                 true);
         }
     }
@@ -161,10 +179,12 @@ internal sealed class RegistryConnection : IDisposable
             return new RegistryException(code, $"{error.Message} (error {code}, {call})");
         }
 
-        return new RegistryException(0, $"{call} got the status {(int)status} and no error of a schema registry: {FormatBodyExcerpt(body)}");
+        return new RegistryException(
+            0, $"{call} got the status {(int)status} and no error of a schema registry: {FormatBodyExcerpt(body)}");
     }
 
-    private async ValueTask<AuthenticationHeaderValue?> CreateAuthorizationAsync(Server server, CancellationToken cancellation)
+    private async ValueTask<AuthenticationHeaderValue?> CreateAuthorizationAsync(
+        Server server, CancellationToken cancellation)
     {
         if (_options.BearerTokens is { } fetchToken)
         {
@@ -198,19 +218,25 @@ internal sealed class RegistryConnection : IDisposable
     }
 
     private static string FormatBodyExcerpt(byte[] bytes) =>
-        bytes.Length == 0 ? "an empty body." : Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, MaxShown)).ReplaceLineEndings(" ");
+        bytes.Length == 0
+            ? "an empty body."
+            : Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, MaxShown)).ReplaceLineEndings(" ");
 
     /// <param name="Url">The URL without a trailing slash and without credentials.</param>
     private sealed record Server(string Url, string? BasicAuth)
     {
         public static Server Parse(string text, string? basicAuth)
         {
-            if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Query.Length > 0)
+            if (!Uri.TryCreate(text, UriKind.Absolute, out var uri)
+                || uri.Scheme is not ("http" or "https")
+                || uri.Query.Length > 0)
             {
-                throw new FormatException($"'{text}' is no URL of a schema registry, such as http://localhost:8081. Several have commas in between.");
+                throw new FormatException(
+                    $"'{text}' is no URL of a schema registry, such as http://localhost:8081. Several have commas in between.");
             }
 
-            var url = uri.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped).TrimEnd('/');
+            var url = uri.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped)
+                .TrimEnd('/');
             return new Server(url, uri.UserInfo.Length > 0 ? Uri.UnescapeDataString(uri.UserInfo) : basicAuth);
         }
     }

@@ -1,6 +1,8 @@
 namespace Milena.Schemas.Serdes;
 
-/// <summary>A client for any schema registry that has Confluent's HTTP API. Thread-safe; create one per application.</summary>
+/// <summary>
+/// A client for any schema registry that has Confluent's HTTP API. Thread-safe; create one per application.
+/// </summary>
 /// <remarks>To create serializers for <c>Milena.Client</c> from it, see <see cref="SchemaSerdes"/>.</remarks>
 public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 {
@@ -19,7 +21,8 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
     /// <summary>Creates a client. It does not connect before the first call.</summary>
     /// <param name="urls">
-    /// The comma-separated URLs of the registry's servers, such as <c>http://localhost:8081</c>. If a server cannot respond, the next one is asked.
+    /// The comma-separated URLs of the registry's servers, such as <c>http://localhost:8081</c>. If a server cannot
+    /// respond, the next one is asked.
     /// </param>
     /// <exception cref="FormatException">A URL cannot be used.</exception>
     public SchemaRegistryClient(string urls, SchemaRegistryOptions? options = null)
@@ -42,7 +45,8 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
     /// <summary>Gets the schema with an id, and caches it.</summary>
     /// <inheritdoc/>
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default) =>
         _byId.GetAsync((GetContextPrefix(subject), id), key => FetchByIdAsync(key.Context, key.Id), cancellation);
 
     /// <summary>Gets the schema with a GUID, and caches it.</summary>
@@ -50,7 +54,9 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
         _byGuid.GetAsync(guid, FetchByGuidAsync, cancellation);
 
-    /// <summary>Gets a version of a subject. The newest is cached for <see cref="SchemaRegistryOptions.LatestMaxAge"/>.</summary>
+    /// <summary>
+    /// Gets a version of a subject. The newest is cached for <see cref="SchemaRegistryOptions.LatestMaxAge"/>.
+    /// </summary>
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetVersionAsync(
         string subject, int? version = null, CancellationToken cancellation = default)
@@ -64,30 +70,41 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
             (subject, number), key => FetchVersionAsync(key.Subject, $"{key.Version}"), cancellation);
     }
 
-    /// <summary>Gets the newest version with these properties, and caches it for <see cref="SchemaRegistryOptions.LatestMaxAge"/>.</summary>
+    /// <summary>
+    /// Gets the newest version with these properties, and caches it for
+    /// <see cref="SchemaRegistryOptions.LatestMaxAge"/>.
+    /// </summary>
     /// <inheritdoc/>
     public ValueTask<RegisteredSchema> GetLatestWithMetadataAsync(
         string subject, IReadOnlyDictionary<string, string> properties, CancellationToken cancellation = default)
     {
-        var parameters = properties.Select(property => $"key={EscapeForUrl(property.Key)}&value={EscapeForUrl(property.Value)}");
+        var parameters = properties.Select(
+            property => $"key={EscapeForUrl(property.Key)}&value={EscapeForUrl(property.Value)}");
         var query = string.Join('&', parameters);
-        return _byMetadata.GetAsync((subject, query), key => FetchByMetadataAsync(key.Subject, key.Query), cancellation);
+        return _byMetadata.GetAsync(
+            (subject, query), key => FetchByMetadataAsync(key.Subject, key.Query), cancellation);
     }
 
     /// <inheritdoc/>
     public async ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        var response = await _connection.SendAsync($"/subjects/{EscapeForUrl(subject)}{GetNormalizeQuery(normalize)}", CreateRequest(schema), cancellation)
+        var response = await _connection.SendAsync(
+            $"/subjects/{EscapeForUrl(subject)}{GetNormalizeQuery(normalize)}", CreateRequest(schema), cancellation)
             .ConfigureAwait(false);
-        return await ParseResponseAsync(response, GetContextPrefix(subject)).WaitAsync(cancellation).ConfigureAwait(false);
+        return await ParseResponseAsync(response, GetContextPrefix(subject))
+            .WaitAsync(cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public async ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
-        var response = await _connection.SendAsync($"/subjects/{EscapeForUrl(subject)}/versions{GetNormalizeQuery(normalize)}", CreateRequest(schema), cancellation)
+        var response = await _connection.SendAsync(
+            $"/subjects/{EscapeForUrl(subject)}/versions{GetNormalizeQuery(normalize)}",
+            CreateRequest(schema),
+            cancellation)
             .ConfigureAwait(false);
         // Older registries return only the id.
         var completeResponse = response with
@@ -97,17 +114,23 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
             SchemaType = response.Schema is null ? FormatSchemaType(schema.Format) : response.SchemaType,
             References = response.References ?? schema.References
         };
-        return await ParseResponseAsync(completeResponse, GetContextPrefix(subject)).WaitAsync(cancellation).ConfigureAwait(false);
+        return await ParseResponseAsync(completeResponse, GetContextPrefix(subject))
+            .WaitAsync(cancellation)
+            .ConfigureAwait(false);
     }
 
-    /// <summary>Gets a version even if it was soft-deleted, because data that was written with it may still exist.</summary>
-    internal ValueTask<RegisteredSchema> GetVersionIncludingDeletedAsync(string subject, int version) => _byVersionIncludingDeleted.GetAsync(
-        (subject, version),
-        key => FetchVersionAsync(key.Subject, $"{key.Version}?deleted=true"),
-        CancellationToken.None);
+    /// <summary>
+    /// Gets a version even if it was soft-deleted, because data that was written with it may still exist.
+    /// </summary>
+    internal ValueTask<RegisteredSchema> GetVersionIncludingDeletedAsync(string subject, int version) =>
+        _byVersionIncludingDeleted.GetAsync(
+            (subject, version),
+            key => FetchVersionAsync(key.Subject, $"{key.Version}?deleted=true"),
+            CancellationToken.None);
 
     /// <summary>Gets the settings that apply to a subject: its own, or else those of the whole registry.</summary>
-    internal Task<SchemaResponse> GetConfigAsync(string subject) => SendSharedRequestAsync($"/config/{EscapeForUrl(subject)}?defaultToGlobal=true");
+    internal Task<SchemaResponse> GetConfigAsync(string subject) =>
+        SendSharedRequestAsync($"/config/{EscapeForUrl(subject)}?defaultToGlobal=true");
 
     /// <summary>Closes the connections. Not needed if the client lives as long as the application.</summary>
     public void Dispose() => _connection.Dispose();
@@ -134,12 +157,14 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
     private async Task<RegisteredSchema> FetchByMetadataAsync(string subject, string query)
     {
-        var response = await SendSharedRequestAsync($"/subjects/{EscapeForUrl(subject)}/metadata?{query}").ConfigureAwait(false);
+        var response =
+            await SendSharedRequestAsync($"/subjects/{EscapeForUrl(subject)}/metadata?{query}").ConfigureAwait(false);
         return await ParseResponseAsync(response, GetContextPrefix(subject)).ConfigureAwait(false);
     }
 
     // Several callers may wait for the same request, so none of them can cancel it. The request has its own timeout.
-    private Task<SchemaResponse> SendSharedRequestAsync(string path) => _connection.SendAsync(path, body: null, CancellationToken.None);
+    private Task<SchemaResponse> SendSharedRequestAsync(string path) =>
+        _connection.SendAsync(path, body: null, CancellationToken.None);
 
     /// <param name="id">The schema id to use if the response does not include one.</param>
     private async Task<RegisteredSchema> ParseResponseAsync(SchemaResponse response, string context, int? id = null)
@@ -167,12 +192,16 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         }
         catch (InvalidSchemaException e)
         {
-            throw new RegistryException(InvalidSchema, $"The registry's schema {schemaId} cannot be read: {e.Message}", e);
+            throw new RegistryException(
+                InvalidSchema, $"The registry's schema {schemaId} cannot be read: {e.Message}", e);
         }
     }
 
-    /// <summary>Loads the schemas that a schema refers to. Each is loaded once, even if several schemas refer to it.</summary>
-    private async Task<IReadOnlyList<ReferencedSchema>> LoadReferencesAsync(IReadOnlyList<SchemaReference>? references, string context)
+    /// <summary>
+    /// Loads the schemas that a schema refers to. Each is loaded once, even if several schemas refer to it.
+    /// </summary>
+    private async Task<IReadOnlyList<ReferencedSchema>> LoadReferencesAsync(
+        IReadOnlyList<SchemaReference>? references, string context)
     {
         if (references is null or [])
         {
@@ -216,10 +245,14 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
 
             // A soft-deleted schema is still needed by the schemas that refer to it.
             var response =
-                await _references.GetAsync(key, key => SendSharedRequestAsync(GetVersionPath(key.Subject, $"{key.Version}?deleted=true")), CancellationToken.None)
+                await _references.GetAsync(
+                    key,
+                    key => SendSharedRequestAsync(GetVersionPath(key.Subject, $"{key.Version}?deleted=true")),
+                    CancellationToken.None)
                 .ConfigureAwait(false);
             var text = response.Schema ?? throw new RegistryException(
-                0, $"The registry has responded without the schema of version {reference.Version} of '{reference.Subject}'.");
+                0,
+                $"The registry has responded without the schema of version {reference.Version} of '{reference.Subject}'.");
             var nestedReferences = await LoadLevelAsync(response.References ?? []).ConfigureAwait(false);
             var schema = new ReferencedSchema(reference.Name, text, nestedReferences);
             path.Remove(key);
@@ -231,13 +264,16 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
     private static SchemaRequest CreateRequest(SchemaDefinition schema) =>
         new(schema.Text, FormatSchemaType(schema.Format), schema.References.Count > 0 ? schema.References : null);
 
-    private static string GetVersionPath(string subject, string version) => $"/subjects/{EscapeForUrl(subject)}/versions/{version}";
+    private static string GetVersionPath(string subject, string version) =>
+        $"/subjects/{EscapeForUrl(subject)}/versions/{version}";
 
     private static string EscapeForUrl(string text) => Uri.EscapeDataString(text);
 
     private static string GetNormalizeQuery(bool normalize) => normalize ? "?normalize=true" : "";
 
-    /// <summary>The context prefix of a subject's name, such as <c>:.production:</c>; empty for the default context.</summary>
+    /// <summary>
+    /// The context prefix of a subject's name, such as <c>:.production:</c>; empty for the default context.
+    /// </summary>
     private static string GetContextPrefix(string? subject)
     {
         if (subject is null || !subject.StartsWith(ContextMarker, StringComparison.Ordinal))
@@ -249,7 +285,8 @@ public sealed class SchemaRegistryClient : ISchemaRegistry, IDisposable
         return closingColon > ContextMarker.Length ? subject[..(closingColon + 1)] : "";
     }
 
-    private static string? FormatSchemaType(SchemaFormat format) => format == SchemaFormat.Avro ? null : format.ToString().ToUpperInvariant();
+    private static string? FormatSchemaType(SchemaFormat format) =>
+        format == SchemaFormat.Avro ? null : format.ToString().ToUpperInvariant();
 
     private static SchemaFormat? ParseSchemaType(string? name) => name switch
     {

@@ -2,16 +2,20 @@ using System.Collections.Concurrent;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Caches responses. Concurrent callers with the same key share one request. A failed request is not cached.</summary>
+/// <summary>
+/// Caches responses. Concurrent callers with the same key share one request. A failed request is not cached.
+/// </summary>
 /// <param name="maxAge">Null for responses that never expire.</param>
 /// <param name="revalidateAfter">See <see cref="SchemaRegistryOptions.RevalidateAfter"/>.</param>
-internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? maxAge = null, TimeSpan? revalidateAfter = null)
+internal sealed class SharedResults<TKey, TResult>(
+    TimeProvider time, TimeSpan? maxAge = null, TimeSpan? revalidateAfter = null)
     where TKey : notnull
 {
     private readonly ConcurrentDictionary<TKey, CacheEntry> _entries = new();
 
     /// <param name="ask">
-    /// Sends the request. It does not get the caller's cancellation token, because other callers may wait for the same response.
+    /// Sends the request. It does not get the caller's cancellation token, because other callers may wait for the same
+    /// response.
     /// </param>
     public ValueTask<TResult> GetAsync(TKey key, Func<TKey, Task<TResult>> ask, CancellationToken cancellation)
     {
@@ -30,7 +34,9 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
 
         var result = entry.Result;
         // Revalidation starts at half the interval, so that frequent callers never wait.
-        if (result.IsCompletedSuccessfully && revalidateAfter is { } interval && time.GetElapsedTime(entry.CreatedAt) >= interval / 2)
+        if (result.IsCompletedSuccessfully
+            && revalidateAfter is { } interval
+            && time.GetElapsedTime(entry.CreatedAt) >= interval / 2)
         {
             lock (entry.Gate)
             {
@@ -48,7 +54,8 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
     }
 
     /// <returns>What callers get until the entry is replaced.</returns>
-    private async Task<TResult> RevalidateAsync(TKey key, CacheEntry cached, Func<TKey, Task<TResult>> sendRequest, TimeSpan interval)
+    private async Task<TResult> RevalidateAsync(
+        TKey key, CacheEntry cached, Func<TKey, Task<TResult>> sendRequest, TimeSpan interval)
     {
         var isStillFresh = time.GetElapsedTime(cached.CreatedAt) < interval;
         var timeout = isStillFresh ? Task.CompletedTask : Task.Delay(interval, time);
@@ -58,7 +65,9 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
         return await current.Result.ConfigureAwait(false);
     }
 
-    /// <summary>Only a new result or "not found" replaces the cached result. Other failures say nothing about it.</summary>
+    /// <summary>
+    /// Only a new result or "not found" replaces the cached result. Other failures say nothing about it.
+    /// </summary>
     private async Task<CacheEntry> ReplaceEntryAsync(TKey key, CacheEntry cached, Task<TResult> response)
     {
         await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -74,7 +83,9 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
     private bool HasExpired(CacheEntry entry) =>
         maxAge is { } max && entry.Result.IsCompleted && time.GetElapsedTime(entry.CreatedAt) >= max;
 
-    /// <remarks>A cancelled request counts as failed: an application's own registry implementation may end a request that way.</remarks>
+    /// <remarks>
+    /// A cancelled request counts as failed: an application's own registry implementation may end a request that way.
+    /// </remarks>
     private static bool HasFailed(CacheEntry entry) => entry.Result.IsFaulted || entry.Result.IsCanceled;
 
     private async Task<TResult> AwaitAndEvictOnFailureAsync(TKey key, CacheEntry entry, CancellationToken cancellation)
@@ -93,8 +104,8 @@ internal sealed class SharedResults<TKey, TResult>(TimeProvider time, TimeSpan? 
     }
 
     /// <summary>
-    /// A request that is sent when its response is first read. Concurrent callers may each create an instance, but only the instance that the
-    /// dictionary keeps sends a request.
+    /// A request that is sent when its response is first read. Concurrent callers may each create an instance, but only
+    /// the instance that the dictionary keeps sends a request.
     /// </summary>
     private sealed class CacheEntry(Func<TKey, Task<TResult>> sendRequest, TKey key, long createdAt)
     {

@@ -2,14 +2,20 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Checks whether a default value fits its field's type, in the JSON encoding that the specification defines for defaults.</summary>
+/// <summary>
+/// Checks whether a default value fits its field's type, in the JSON encoding that the specification defines for
+/// defaults.
+/// </summary>
 internal sealed class AvroDefaults
 {
-    /// <summary>Limits the checks of a value against a type: an array of unions needs one for each pair of an item and a branch.</summary>
+    /// <summary>
+    /// Limits the checks of a value against a type: an array of unions needs one for each pair of an item and a branch.
+    /// </summary>
     private const int MaxSteps = 2_000_000;
 
-    // Caches the results for records. Missing members take their own defaults, which may again be records: without the cache, the work would double
-    // with each level, and the check of a default that contains itself would never end. A pair that is still being checked counts as not fitting.
+    // Caches the results for records. Missing members take their own defaults, which may again be records: without the
+    // cache, the work would double with each level, and the check of a default that contains itself would never end. A
+    // pair that is still being checked counts as not fitting.
     private readonly Dictionary<(AvroType Record, JsonData Value), bool> _records = [];
 
     private int _steps;
@@ -35,8 +41,10 @@ internal sealed class AvroDefaults
             AvroKind.Bytes => value.Kind == JsonKind.Text && IsByteString(value.Text),
             AvroKind.Fixed => value.Kind == JsonKind.Text && value.Text.Length == type.Size && IsByteString(value.Text),
             AvroKind.Enum => value.Kind == JsonKind.Text && type.HasSymbol(value.Text),
-            AvroKind.Array => value.Kind == JsonKind.Array && value.Items.All(item => IsValidDefault(type.Parts[0], item)),
-            AvroKind.Map => value.Kind == JsonKind.Object && value.Members.Values.All(member => IsValidDefault(type.Parts[0], member)),
+            AvroKind.Array =>
+                value.Kind == JsonKind.Array && value.Items.All(item => IsValidDefault(type.Parts[0], item)),
+            AvroKind.Map => value.Kind == JsonKind.Object
+                && value.Members.Values.All(member => IsValidDefault(type.Parts[0], member)),
             AvroKind.Union => type.Parts.Any(branch => IsValidDefault(branch, value)),
             _ => value.Kind == JsonKind.Object && IsValidRecordDefault(type, value),
         };
@@ -54,7 +62,8 @@ internal sealed class AvroDefaults
 
         if (!System.Runtime.CompilerServices.RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
-            throw new InvalidSchemaException($"The defaults of the record '{record.Name!.Full}' are nested too deeply.");
+            throw new InvalidSchemaException(
+                $"The defaults of the record '{record.Name!.Full}' are nested too deeply.");
         }
 
         _records[(record, value)] = false;

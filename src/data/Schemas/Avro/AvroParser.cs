@@ -2,10 +2,12 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Parses the JSON of Avro schemas. The same parser must first parse the schemas that a schema refers to.</summary>
+/// <summary>
+/// Parses the JSON of Avro schemas. The same parser must first parse the schemas that a schema refers to.
+/// </summary>
 /// <remarks>
-/// Parses in two passes. The first collects the names, so that a type may be used before its definition, as the Java Avro library permits. The stored
-/// text defines each type at its first use, so that all other libraries can read it.
+/// Parses in two passes. The first collects the names, so that a type may be used before its definition, as the Java
+/// Avro library permits. The stored text defines each type at its first use, so that all other libraries can read it.
 /// </remarks>
 internal sealed class AvroParser
 {
@@ -15,7 +17,9 @@ internal sealed class AvroParser
     private static readonly HashSet<string> AttributesOfFields = ["default", "doc", "name", "order", "type", "aliases"];
 
     private static readonly Dictionary<string, AvroKind> Primitives =
-        Enum.GetValues<AvroKind>().Where(kind => kind <= AvroKind.String).ToDictionary(kind => kind.ToString().ToLowerInvariant());
+        Enum.GetValues<AvroKind>()
+            .Where(kind => kind <= AvroKind.String)
+            .ToDictionary(kind => kind.ToString().ToLowerInvariant());
 
     private readonly Dictionary<string, AvroType> _types = [];
     private readonly Dictionary<JsonData, AvroType> _declared = new(ReferenceEqualityComparer.Instance);
@@ -295,7 +299,8 @@ internal sealed class AvroParser
     private void ReadSymbols(JsonData json, AvroType type)
     {
         var name = type.Name!.Full;
-        if (json["symbols"] is not { Kind: JsonKind.Array } symbols || symbols.Items.Any(symbol => symbol.Kind != JsonKind.Text))
+        if (json["symbols"] is not { Kind: JsonKind.Array } symbols
+            || symbols.Items.Any(symbol => symbol.Kind != JsonKind.Text))
         {
             throw CreateSchemaError($"the enum '{name}' has no 'symbols' that are an array of strings");
         }
@@ -334,7 +339,8 @@ internal sealed class AvroParser
         return aliases.Items.Select(alias => alias.Text);
     }
 
-    private static OrderedDictionary<string, JsonData> ReadCustomProperties(JsonData json, HashSet<string> attributes) =>
+    private static OrderedDictionary<string, JsonData> ReadCustomProperties(
+        JsonData json, HashSet<string> attributes) =>
         new(json.Members.Where(member => !attributes.Contains(member.Key)));
 
     private void CheckName(AvroName name)
@@ -353,7 +359,8 @@ internal sealed class AvroParser
     {
         if (name.Length == 0 || !IsLetterOrUnderscore(name[0]) || !name.All(IsNameCharacter))
         {
-            throw CreateSchemaError($"the name '{name}' does not consist of letters, digits and '_', or starts with a digit");
+            throw CreateSchemaError(
+                $"the name '{name}' does not consist of letters, digits and '_', or starts with a digit");
         }
     }
 

@@ -2,10 +2,14 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds the reasons why data of one Avro schema cannot be read with another, by the specification's rules of schema resolution.</summary>
+/// <summary>
+/// Finds the reasons why data of one Avro schema cannot be read with another, by the specification's rules of schema
+/// resolution.
+/// </summary>
 /// <remarks>
-/// Type names are compared without their namespaces, and logical types are ignored, as in the Java Avro library and so in Confluent's registry.
-/// Messages and paths also match theirs: a path follows the reader's JSON, and does not continue into the branches of a union.
+/// Type names are compared without their namespaces, and logical types are ignored, as in the Java Avro library and so
+/// in Confluent's registry. Messages and paths also match theirs: a path follows the reader's JSON, and does not
+/// continue into the branches of a union.
 /// </remarks>
 internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>("/")
 {
@@ -35,8 +39,10 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
 
     protected override bool Compare(AvroType reader, AvroType writer) => (reader.Kind, writer.Kind) switch
     {
-        (AvroKind.Union, AvroKind.Union) => CheckAll(writer.Parts, (branch, i) => CheckAtPath(FormatIndex(i), () => CheckAnyBranchReads(reader, branch))),
-        (_, AvroKind.Union) => CheckAll(writer.Parts, (branch, i) => CheckAtPath(FormatIndex(i), () => CheckReadable(reader, branch))),
+        (AvroKind.Union, AvroKind.Union) => CheckAll(
+            writer.Parts, (branch, i) => CheckAtPath(FormatIndex(i), () => CheckAnyBranchReads(reader, branch))),
+        (_, AvroKind.Union) =>
+            CheckAll(writer.Parts, (branch, i) => CheckAtPath(FormatIndex(i), () => CheckReadable(reader, branch))),
         (AvroKind.Union, _) => CheckAnyBranchReads(reader, writer),
         // "&" runs both checks, so that each reports its problems.
         (AvroKind.Record, AvroKind.Record) => CheckName(reader, writer) & CheckFields(reader, writer),
@@ -156,7 +162,8 @@ internal sealed class AvroResolution(ReadingCheck check) : Comparison<AvroType>(
 
     /// <returns>Always false.</returns>
     private bool ReportIncompatibility(string type, Func<string, string> describe, string information) =>
-        ReportProblem(path => $"{{errorType:'{type}', description:'{describe(path)}', additionalInfo:'{information}'}}");
+        ReportProblem(
+            path => $"{{errorType:'{type}', description:'{describe(path)}', additionalInfo:'{information}'}}");
 
     private static string FormatIndex(int i) => i.ToString(CultureInfo.InvariantCulture);
 

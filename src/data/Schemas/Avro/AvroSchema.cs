@@ -27,8 +27,8 @@ internal sealed class AvroSchema : ParsedSchema
     public override string? Name => Type.Kind == AvroKind.Record ? Type.Name!.Full : null;
 
     /// <remarks>
-    /// As in Confluent's registry, the canonical text refers by name only to the main type of a reference. Any other type that the reference
-    /// defines is written out.
+    /// As in Confluent's registry, the canonical text refers by name only to the main type of a reference. Any other
+    /// type that the reference defines is written out.
     /// </remarks>
     public static AvroSchema Parse(string text, IReadOnlyList<ReferencedSchema> references, bool isRegistered)
     {

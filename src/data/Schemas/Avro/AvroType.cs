@@ -27,7 +27,9 @@ internal sealed record AvroName(string Name, string? Space)
 {
     public string Full => Space == null ? Name : $"{Space}.{Name}";
 
-    /// <param name="name">A name with a dot includes its namespace, and <paramref name="space"/> is then ignored.</param>
+    /// <param name="name">
+    /// A name with a dot includes its namespace, and <paramref name="space"/> is then ignored.
+    /// </param>
     public static AvroName Of(string name, string? space)
     {
         var dot = name.LastIndexOf('.');
@@ -117,10 +119,14 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     /// <summary>An array's items, a map's values, a union's branches.</summary>
     public IReadOnlyList<AvroType> Parts { get; set; } = [];
 
-    /// <summary>The logical type with its attributes, and all attributes that the specification does not define.</summary>
+    /// <summary>
+    /// The logical type with its attributes, and all attributes that the specification does not define.
+    /// </summary>
     public OrderedDictionary<string, JsonData> Properties { get; set; } = [];
 
-    /// <summary>The name that identifies the type as a branch of a union: its full name, or its kind if it has no name.</summary>
+    /// <summary>
+    /// The name that identifies the type as a branch of a union: its full name, or its kind if it has no name.
+    /// </summary>
     public string BranchName { get; } = name?.Full ?? KindNames[(int)kind];
 
     public string KindName => KindNames[(int)Kind];
@@ -129,7 +135,8 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     public string? LogicalType => TextOf("logicalType");
 
     /// <summary>The value of a string property; null if it is missing or not a string.</summary>
-    public string? TextOf(string property) => Properties.GetValueOrDefault(property) is { Kind: JsonKind.Text } value ? value.Text : null;
+    public string? TextOf(string property) =>
+        Properties.GetValueOrDefault(property) is { Kind: JsonKind.Text } value ? value.Text : null;
 
     /// <summary>The value of an integer property; null if it is missing or not an integer.</summary>
     public int? NumberOf(string property)
@@ -143,7 +150,8 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     }
 
     /// <summary>
-    /// Encodes the unscaled value of a decimal, sign-extended to the size of a fixed. If the value is too large, the result is longer than the fixed.
+    /// Encodes the unscaled value of a decimal, sign-extended to the size of a fixed. If the value is too large, the
+    /// result is longer than the fixed.
     /// </summary>
     public byte[] EncodeUnscaledDecimal(BigInteger unscaled)
     {

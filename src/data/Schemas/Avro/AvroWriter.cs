@@ -4,10 +4,15 @@ using System.Text;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Writes Avro schemas as Confluent's registry stores them, which is the output of <c>Schema.toString</c> in the Java Avro library.
+/// Writes Avro schemas as Confluent's registry stores them, which is the output of <c>Schema.toString</c> in the Java
+/// Avro library.
 /// </summary>
-/// <param name="known">The full names of the types that are written only as names. Each type that is written out is added.</param>
-/// <param name="isNormalized">Whether to sort aliases and the members of properties, whose order has no meaning.</param>
+/// <param name="known">
+/// The full names of the types that are written only as names. Each type that is written out is added.
+/// </param>
+/// <param name="isNormalized">
+/// Whether to sort aliases and the members of properties, whose order has no meaning.
+/// </param>
 internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = false)
 {
     private static readonly Dictionary<string, (AvroKind Kind, int? Size)[]> LogicalTypes = new()
@@ -39,7 +44,8 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     }
 
     /// <summary>
-    /// The text by which two definitions of one name are compared. It omits documentation and aliases, and has only the names of nested named types.
+    /// The text by which two definitions of one name are compared. It omits documentation and aliases, and has only the
+    /// names of nested named types.
     /// </summary>
     public static string WriteComparableDefinition(AvroType type)
     {
@@ -50,11 +56,13 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
 
     private void Write(AvroType type, string? space)
     {
-        // Types that refer to each other can nest deeper here than in the parsed text, because each is written out at its first use.
+        // Types that refer to each other can nest deeper here than in the parsed text, because each is written out at
+        // its first use.
         _depth++;
         if (_depth > SchemaText.MaxDepth)
         {
-            throw new InvalidSchemaException($"Types are nested more than {SchemaText.MaxDepth} levels deep, at {type.BranchName}.");
+            throw new InvalidSchemaException(
+                $"Types are nested more than {SchemaText.MaxDepth} levels deep, at {type.BranchName}.");
         }
 
         if (type.Name is { } name && !TryBeginDefinition(name))
@@ -190,7 +198,8 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         {
             // 1 and 1.0 are the same default.
             var number = double.Parse(value.Text, CultureInfo.InvariantCulture);
-            _text.Append(type.Kind == AvroKind.Float ? JsonText.JavaText((float)number) : JsonText.FormatLikeJava(number));
+            _text.Append(
+                type.Kind == AvroKind.Float ? JsonText.JavaText((float)number) : JsonText.FormatLikeJava(number));
         }
         else if (value.Text is "NaN" or "Infinity" or "-Infinity")
         {

@@ -3,11 +3,18 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Tracks the current place in a value, as a path of names and indexes, and limits the nesting depth.</summary>
-/// <remarks>Errors are thrown without their place. The codec adds it when it catches them, because the path is still intact then.</remarks>
+/// <summary>
+/// Tracks the current place in a value, as a path of names and indexes, and limits the nesting depth.
+/// </summary>
+/// <remarks>
+/// Errors are thrown without their place. The codec adds it when it catches them, because the path is still intact
+/// then.
+/// </remarks>
 internal sealed class DataPath
 {
-    /// <summary>The depth is limited because the code is recursive, and because JSON writers accept only 1,000 levels.</summary>
+    /// <summary>
+    /// The depth is limited because the code is recursive, and because JSON writers accept only 1,000 levels.
+    /// </summary>
     public const int MaxDepth = SchemaText.MaxDepth;
 
     private const int NoIndex = -1;
@@ -19,7 +26,9 @@ internal sealed class DataPath
 
     public void Enter(int index) => PushSegment(name: null, index);
 
-    /// <summary>Enters a level that error messages do not show, such as a union branch that the JSON does not name.</summary>
+    /// <summary>
+    /// Enters a level that error messages do not show, such as a union branch that the JSON does not name.
+    /// </summary>
     public void EnterHiddenLevel() => PushSegment(name: null, NoIndex);
 
     public void Leave() => _depth--;

@@ -7,14 +7,16 @@ namespace Milena.Schemas;
 public interface IJsonReader
 {
     /// <summary>Writes the data as one JSON value.</summary>
-    /// <exception cref="FormatException">The bytes are not valid data of the schema. The JSON that was written so far is incomplete.</exception>
+    /// <exception cref="FormatException">
+    /// The bytes are not valid data of the schema. The JSON that was written so far is incomplete.
+    /// </exception>
     void Read(ReadOnlySpan<byte> data, Utf8JsonWriter json);
 }
 
 /// <summary>Converts JSON to the data of one schema and back. Thread-safe.</summary>
 /// <remarks>
-/// The JSON is the same as in Confluent's REST proxy: for Avro its JSON encoding, in which a union names its branch; for Protobuf its JSON mapping;
-/// and for JSON Schema the document itself.
+/// The JSON is the same as in Confluent's REST proxy: for Avro its JSON encoding, in which a union names its branch;
+/// for Protobuf its JSON mapping; and for JSON Schema the document itself.
 /// </remarks>
 public interface IJsonCodec : IJsonReader
 {

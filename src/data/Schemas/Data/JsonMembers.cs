@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Milena.Schemas;
 
 /// <summary>
-/// The members of a JSON object, sorted into the order of a record's fields, in which data is written. The memory used depends on the number of
-/// members, not on the number of fields.
+/// The members of a JSON object, sorted into the order of a record's fields, in which data is written. The memory used
+/// depends on the number of members, not on the number of fields.
 /// </summary>
 internal readonly struct JsonMembers : IDisposable
 {
@@ -65,7 +65,8 @@ internal readonly struct JsonMembers : IDisposable
             {
                 if (positions[i] == positions[i - 1])
                 {
-                    throw new FormatException($"A field of '{type}' stands twice, the second time as {JsonValues.Describe(values[i])}.");
+                    throw new FormatException(
+                        $"A field of '{type}' stands twice, the second time as {JsonValues.Describe(values[i])}.");
                 }
             }
         }

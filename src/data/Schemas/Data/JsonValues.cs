@@ -10,7 +10,10 @@ namespace Milena.Schemas;
 /// <summary>Helpers for JSON values that all codecs share.</summary>
 internal static class JsonValues
 {
-    /// <summary>The limit for the JSON of one datum. Field names are repeated for each value, so small data can produce large JSON.</summary>
+    /// <summary>
+    /// The limit for the JSON of one datum. Field names are repeated for each value, so small data can produce large
+    /// JSON.
+    /// </summary>
     private const long MaxBytes = 256 * 1024 * 1024;
 
     /// <summary>The longest string that <see cref="Utf8JsonWriter"/> accepts.</summary>
@@ -30,7 +33,10 @@ internal static class JsonValues
         _ => Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(json)),
     };
 
-    /// <summary>Reads an integer in any notation, such as 2.0 or 2e3, as programs without integer types write it. A fraction is refused.</summary>
+    /// <summary>
+    /// Reads an integer in any notation, such as 2.0 or 2e3, as programs without integer types write it. A fraction is
+    /// refused.
+    /// </summary>
     public static bool TryGetInteger(JsonElement json, out long number)
     {
         if (json.ValueKind != JsonValueKind.Number)
@@ -40,7 +46,8 @@ internal static class JsonValues
         }
 
         return json.TryGetInt64(out number)
-            || long.TryParse(JsonMarshal.GetRawUtf8Value(json), NumberStyles.Float, CultureInfo.InvariantCulture, out number);
+            || long.TryParse(
+                JsonMarshal.GetRawUtf8Value(json), NumberStyles.Float, CultureInfo.InvariantCulture, out number);
     }
 
     /// <summary>Finds the first member with this name.</summary>
@@ -83,7 +90,8 @@ internal static class JsonValues
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
             throw new FormatException(
-                $"{Describe(text)} holds half of a surrogate pair, or a byte that is no UTF-8. Send whole characters.", exception);
+                $"{Describe(text)} holds half of a surrogate pair, or a byte that is no UTF-8. Send whole characters.",
+                exception);
         }
     }
 
@@ -96,7 +104,8 @@ internal static class JsonValues
         }
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
-            throw new FormatException("The name of a member holds an escape or a byte that is no character.", exception);
+            throw new FormatException(
+                "The name of a member holds an escape or a byte that is no character.", exception);
         }
     }
 
@@ -118,7 +127,8 @@ internal static class JsonValues
             var parts = value.ValueKind switch
             {
                 JsonValueKind.Object => value.EnumerateObject().Select(member => (GetMemberName(member), member.Value)),
-                JsonValueKind.Array => value.EnumerateArray().Select((item, i) => (i.ToString(CultureInfo.InvariantCulture), item)),
+                JsonValueKind.Array =>
+                    value.EnumerateArray().Select((item, i) => (i.ToString(CultureInfo.InvariantCulture), item)),
                 _ => [],
             };
             foreach (var (name, part) in parts)
@@ -136,7 +146,9 @@ internal static class JsonValues
         }
     }
 
-    /// <summary>Reads a number, or one of the strings "NaN", "Infinity" and "-Infinity", for which JSON has no numbers.</summary>
+    /// <summary>
+    /// Reads a number, or one of the strings "NaN", "Infinity" and "-Infinity", for which JSON has no numbers.
+    /// </summary>
     public static bool TryGetDouble(JsonElement json, out double number)
     {
         if (json.ValueKind == JsonValueKind.Number)
@@ -242,7 +254,8 @@ internal static class JsonValues
         }
     }
 
-    private static bool HasRawText(JsonElement json, ReadOnlySpan<byte> raw) => JsonMarshal.GetRawUtf8Value(json).SequenceEqual(raw);
+    private static bool HasRawText(JsonElement json, ReadOnlySpan<byte> raw) =>
+        JsonMarshal.GetRawUtf8Value(json).SequenceEqual(raw);
 
     public static void CheckLength(int length)
     {

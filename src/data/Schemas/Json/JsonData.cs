@@ -10,15 +10,22 @@ internal enum JsonKind
     Object,
 }
 
-/// <summary>A JSON value that keeps the order of its members, because that order matters in the texts that registries compare.</summary>
+/// <summary>
+/// A JSON value that keeps the order of its members, because that order matters in the texts that registries compare.
+/// </summary>
 /// <remarks>
-/// If two members have the same name, the last value is kept at the position of the first, as in the programs that wrote existing schemas.
+/// If two members have the same name, the last value is kept at the position of the first, as in the programs that
+/// wrote existing schemas.
 /// </remarks>
 internal sealed class JsonData
 {
     private static readonly OrderedDictionary<string, JsonData> NoMembers = [];
 
-    private JsonData(JsonKind kind, string text, IReadOnlyList<JsonData>? items = null, OrderedDictionary<string, JsonData>? members = null)
+    private JsonData(
+        JsonKind kind,
+        string text,
+        IReadOnlyList<JsonData>? items = null,
+        OrderedDictionary<string, JsonData>? members = null)
     {
         Kind = kind;
         Text = text;
@@ -54,7 +61,8 @@ internal sealed class JsonData
 
     public static JsonData OfItems(IReadOnlyList<JsonData> items) => new(JsonKind.Array, "", items);
 
-    public static JsonData OfMembers(OrderedDictionary<string, JsonData> members) => new(JsonKind.Object, "", members: members);
+    public static JsonData OfMembers(OrderedDictionary<string, JsonData> members) =>
+        new(JsonKind.Object, "", members: members);
 
     /// <summary>The value of a string member; null if it is missing or not a string.</summary>
     public string? TextOf(string member) => this[member] is { Kind: JsonKind.Text } value ? value.Text : null;

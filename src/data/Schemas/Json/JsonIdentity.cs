@@ -1,7 +1,8 @@
 namespace Milena.Schemas;
 
 /// <summary>
-/// Assigns numbers to JSON values so that equal values get the same number, regardless of the order of their members. Each value is read only once.
+/// Assigns numbers to JSON values so that equal values get the same number, regardless of the order of their members.
+/// Each value is read only once.
 /// </summary>
 internal sealed class JsonIdentity
 {
@@ -15,7 +16,8 @@ internal sealed class JsonIdentity
             return cached;
         }
 
-        // A key contains the numbers of the value's parts instead of their text, so keys do not grow with the nesting depth.
+        // A key contains the numbers of the value's parts instead of their text, so keys do not grow with the nesting
+        // depth.
         var key = value.Kind switch
         {
             JsonKind.Array => $"[{string.Join(',', value.Items.Select(GetOrAssignNumber))}",

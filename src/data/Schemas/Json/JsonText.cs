@@ -4,13 +4,19 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads JSON, and writes it exactly as registries written in Java do, because their clients compare these texts.</summary>
+/// <summary>
+/// Reads JSON, and writes it exactly as registries written in Java do, because their clients compare these texts.
+/// </summary>
 internal static class JsonText
 {
     /// <exception cref="InvalidSchemaException">The text is not valid JSON. The message names the line.</exception>
     public static JsonData Read(string text)
     {
-        var options = new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, MaxDepth = SchemaText.MaxDepth };
+        var options = new JsonReaderOptions
+        {
+            CommentHandling = JsonCommentHandling.Skip,
+            MaxDepth = SchemaText.MaxDepth,
+        };
         var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(text), options);
         try
         {
@@ -26,7 +32,8 @@ internal static class JsonText
         catch (JsonException exception)
         {
             var reason = exception.Message.Split(" LineNumber:")[0];
-            throw new InvalidSchemaException($"Line {exception.LineNumber + 1}, byte {exception.BytePositionInLine + 1}: {reason}", exception);
+            throw new InvalidSchemaException(
+                $"Line {exception.LineNumber + 1}, byte {exception.BytePositionInLine + 1}: {reason}", exception);
         }
         catch (InvalidOperationException exception)
         {
@@ -120,7 +127,8 @@ internal static class JsonText
     };
 
     /// <summary>
-    /// A number without a point or exponent stays unchanged. Any other is printed as Java prints a double: <c>1e3</c> becomes <c>1000.0</c>.
+    /// A number without a point or exponent stays unchanged. Any other is printed as Java prints a double: <c>1e3</c>
+    /// becomes <c>1000.0</c>.
     /// </summary>
     public static string NormalizeNumber(string json) => json switch
     {
@@ -131,7 +139,9 @@ internal static class JsonText
 
     public static bool IsWhole(string number) => number.AsSpan().IndexOfAny('.', 'e', 'E') < 0;
 
-    /// <summary>Formats a number like Java's <c>Double.toString</c>. NaN and the infinities are put in quotes.</summary>
+    /// <summary>
+    /// Formats a number like Java's <c>Double.toString</c>. NaN and the infinities are put in quotes.
+    /// </summary>
     public static string FormatLikeJava(double number)
     {
         if (double.IsNaN(number))

@@ -45,7 +45,8 @@ internal sealed class JsonSchema : ParsedSchema
         }
 
         var referenced = References.SortByDependency(references)
-            .Select(reference => (reference.Name, JsonText.Read(SchemaText.CheckLengthAndTrimBom(reference.Text)))).ToList();
+            .Select(reference => (reference.Name, JsonText.Read(SchemaText.CheckLengthAndTrimBom(reference.Text))))
+            .ToList();
         return new JsonSchema(root, new JsonSchemaDocument(root, referenced, isStrict: !isRegistered));
     }
 
@@ -58,10 +59,12 @@ internal sealed class JsonSchema : ParsedSchema
 
     public override IJsonCodec CreateJsonCodec(IReadOnlyList<int>? messageIndexes = null) => _codec.Value;
 
-    public override bool IsData(ReadOnlySpan<byte> data, IReadOnlyList<int>? messageIndexes = null) => _codec.Value.IsData(data);
+    public override bool IsData(ReadOnlySpan<byte> data, IReadOnlyList<int>? messageIndexes = null) =>
+        _codec.Value.IsData(data);
 
     /// <summary>A JSON document contains its own member names, so the writer's schema is not needed.</summary>
-    private protected override IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes) => _codec.Value;
+    private protected override IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes) =>
+        _codec.Value;
 
     private protected override IReadOnlyList<string> FindProblems(ParsedSchema writer, ReadingCheck check) =>
         new JsonSchemaComparison(check).FindProblems(_document.Root, ((JsonSchema)writer)._document.Root);

@@ -4,12 +4,16 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds the reasons why data of one JSON Schema may be invalid under another, by the rules of Confluent's registry.</summary>
+/// <summary>
+/// Finds the reasons why data of one JSON Schema may be invalid under another, by the rules of Confluent's registry.
+/// </summary>
 /// <remarks>
-/// The rules compare keywords one by one, so they refuse some changes that would not affect any data. An object's content model is open (any other
-/// property is allowed), partially open (other properties must match a schema) or closed. Adding a property is compatible only with a closed model,
-/// and removing one only with an open model.
-/// <para>A <c>Check…</c> method returns false after reporting a problem. Later checks still run, to report theirs.</para>
+/// The rules compare keywords one by one, so they refuse some changes that would not affect any data. An object's
+/// content model is open (any other property is allowed), partially open (other properties must match a schema) or
+/// closed. Adding a property is compatible only with a closed model, and removing one only with an open model.
+/// <para>
+/// A <c>Check…</c> method returns false after reporting a problem. Later checks still run, to report theirs.
+/// </para>
 /// </remarks>
 internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<JsonSchemaNode>("#/")
 {
@@ -47,7 +51,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             return CheckKeywords(reader, writer);
         }
 
-        if (CheckSilently(() => GetSufficientPairs(reader, writer).Any(pair => CheckReadable(pair.Reader, pair.Writer))))
+        if (CheckSilently(
+            () => GetSufficientPairs(reader, writer).Any(pair => CheckReadable(pair.Reader, pair.Writer))))
         {
             return true;
         }
@@ -65,8 +70,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     private static bool IsConnectBytes(JsonSchemaNode node) => node.Json.TextOf("connect.type") == "bytes";
 
     /// <summary>
-    /// Pairs of which one readable pair is enough: a union accepts all that one of its parts does, and the data of an intersection is valid under
-    /// each of its parts. A combination of one part is both.
+    /// Pairs of which one readable pair is enough: a union accepts all that one of its parts does, and the data of an
+    /// intersection is valid under each of its parts. A combination of one part is both.
     /// </summary>
     private static IEnumerable<(JsonSchemaNode Reader, JsonSchemaNode Writer)> GetSufficientPairs(
         JsonSchemaNode reader, JsonSchemaNode writer)
@@ -274,7 +279,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     /// anyOf accepts the most. oneOf and allOf may replace another keyword only where a single part makes the keyword
     /// meaningless.
     /// </summary>
-    private static bool CanReplaceKeyword(JsonSchemaKind reader, int readerParts, JsonSchemaKind writer, int writerParts)
+    private static bool CanReplaceKeyword(
+        JsonSchemaKind reader, int readerParts, JsonSchemaKind writer, int writerParts)
     {
         if (reader == writer || reader == JsonSchemaKind.AnyOf)
         {
@@ -292,7 +298,10 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     private List<JsonSchemaNode> GetDistinctParts(JsonSchemaNode node) =>
         [.. node.Parts.DistinctBy(part => (part.Kind, part.IsInteger, _identity.GetOrAssignNumber(part.Json)))];
 
-    /// <summary>The size of the maximum bipartite matching that pairs each writer's part with a different reader's part that can read it.</summary>
+    /// <summary>
+    /// The size of the maximum bipartite matching that pairs each writer's part with a different reader's part that can
+    /// read it.
+    /// </summary>
     private int CountMatchedParts(List<JsonSchemaNode> readers, List<JsonSchemaNode> writers)
     {
         var writerByReader = new int?[readers.Count];
@@ -341,8 +350,10 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
 
         isReadable &= CheckAtPath("dependencies", () => CheckDependencies(reader, writer));
-        isReadable &= CheckUndeclaredContent(reader, writer, "additionalProperties", "ADDITIONAL_PROPERTIES", check.Lenient);
-        isReadable &= CheckUndeclaredContent(reader, writer, "unevaluatedProperties", "UNEVALUATED_PROPERTIES", check.Lenient);
+        isReadable &= CheckUndeclaredContent(
+            reader, writer, "additionalProperties", "ADDITIONAL_PROPERTIES", check.Lenient);
+        isReadable &= CheckUndeclaredContent(
+            reader, writer, "unevaluatedProperties", "UNEVALUATED_PROPERTIES", check.Lenient);
         isReadable &= CheckBound(reader, writer, "maxProperties", "MAX_PROPERTIES", isUpper: true);
         isReadable &= CheckBound(reader, writer, "minProperties", "MIN_PROPERTIES", isUpper: false);
         return isReadable;
@@ -411,7 +422,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return true;
     }
 
-    private bool CheckAddedProperty(JsonSchemaNode added, JsonSchemaNode writer, string name, bool isRequired, bool hasDefault)
+    private bool CheckAddedProperty(
+        JsonSchemaNode added, JsonSchemaNode writer, string name, bool isRequired, bool hasDefault)
     {
         if (IsOpenObject(writer))
         {
@@ -419,7 +431,9 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
 
         var isReadable = true;
-        if (FindUndeclaredPropertySchema(writer, name) is { } undeclared && !CheckReadable(added, undeclared) && !check.Lenient)
+        if (FindUndeclaredPropertySchema(writer, name) is { } undeclared
+            && !CheckReadable(added, undeclared)
+            && !check.Lenient)
         {
             isReadable = ReportChange("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
         }
@@ -478,7 +492,10 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return undeclared.Kind == JsonSchemaKind.Any;
     }
 
-    /// <summary>The schema for a property that has no schema of its own; null if such a property is refused or may have any value.</summary>
+    /// <summary>
+    /// The schema for a property that has no schema of its own; null if such a property is refused or may have any
+    /// value.
+    /// </summary>
     private JsonSchemaNode? FindUndeclaredPropertySchema(JsonSchemaNode node, string name)
     {
         var patterns = node.Json["patternProperties"]?.Members;
@@ -502,7 +519,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
 
         if (_matchingTime.Elapsed > MaxMatchingTime)
         {
-            // The total time is limited too: each match is short, but there may be one for each pair of a pattern and a name.
+            // The total time is limited too: each match is short, but there may be one for each pair of a pattern and a
+            // name.
             throw new TimeoutException();
         }
 
@@ -513,7 +531,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
         catch (RegexMatchTimeoutException)
         {
-            // Count a timeout as a match, which is the safe choice: the property must then be compatible with the pattern's schema.
+            // Count a timeout as a match, which is the safe choice: the property must then be compatible with the
+            // pattern's schema.
             return true;
         }
         finally
@@ -526,7 +545,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     {
         try
         {
-            // The timeout is needed even without backtracking: the time grows with the name's length times the number of states.
+            // The timeout is needed even without backtracking: the time grows with the name's length times the number
+            // of states.
             return new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MaxMatchingTime);
         }
         catch (NotSupportedException)
@@ -556,7 +576,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
             }
             else
             {
-                isReadable &= CheckAtPath(name, () => CheckReadable(reader.GetNode(readerDependency), writer.GetNode(writerDependency)));
+                isReadable &= CheckAtPath(
+                    name, () => CheckReadable(reader.GetNode(readerDependency), writer.GetNode(writerDependency)));
             }
         }
 
@@ -587,7 +608,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         .ToDictionary();
 
     /// <summary>Compares the constraints on properties or items that have no schema of their own.</summary>
-    private bool CheckUndeclaredContent(JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isLenient)
+    private bool CheckUndeclaredContent(
+        JsonSchemaNode reader, JsonSchemaNode writer, string keyword, string type, bool isLenient)
     {
         var readerContent = GetKeywordSchema(reader, keyword);
         var writerContent = GetKeywordSchema(writer, keyword);
@@ -708,7 +730,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
                 return ReportChange("ITEM_ADDED_TO_OPEN_CONTENT_MODEL");
             }
         }
-        else if (FindUndeclaredItemSchema(writer) is { } undeclared && !CheckReadable(added, writer.GetNode(undeclared)))
+        else if (FindUndeclaredItemSchema(writer) is { } undeclared
+            && !CheckReadable(added, writer.GetNode(undeclared)))
         {
             return ReportChange("ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL");
         }
@@ -733,7 +756,9 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         return node.Json["items"] is null or { Kind: JsonKind.Array } ? node.Json["additionalItems"] : null;
     }
 
-    /// <summary>The schema for the items after a tuple; null if there is no such schema, or if such items are refused.</summary>
+    /// <summary>
+    /// The schema for the items after a tuple; null if there is no such schema, or if such items are refused.
+    /// </summary>
     private static JsonData? FindUndeclaredItemSchema(JsonSchemaNode node)
     {
         var schema = FindAdditionalItemsSchema(node) ?? node.Json["unevaluatedItems"];

@@ -4,11 +4,12 @@ using System.Globalization;
 namespace Milena.Schemas;
 
 /// <summary>
-/// A JSON Schema together with the schemas that it refers to. Checks keywords, resolves <c>$ref</c>, and reads each schema's constraints.
+/// A JSON Schema together with the schemas that it refers to. Checks keywords, resolves <c>$ref</c>, and reads each
+/// schema's constraints.
 /// </summary>
 /// <remarks>
-/// Handles drafts 4 to 2020-12 together, because a keyword means the same in each draft that has it. The exception is <c>$ref</c>: up to draft 7, the
-/// keywords next to it are ignored.
+/// Handles drafts 4 to 2020-12 together, because a keyword means the same in each draft that has it. The exception is
+/// <c>$ref</c>: up to draft 7, the keywords next to it are ignored.
 /// </remarks>
 internal sealed class JsonSchemaDocument
 {
@@ -21,12 +22,17 @@ internal sealed class JsonSchemaDocument
         "not", "if", "then", "else", "contains", "contentSchema",
     ];
 
-    private static readonly string[] SchemaMapKeywords = ["properties", "patternProperties", "$defs", "definitions", "dependentSchemas"];
+    private static readonly string[] SchemaMapKeywords =
+        ["properties", "patternProperties", "$defs", "definitions", "dependentSchemas"];
     private static readonly string[] SchemaListKeywords = ["allOf", "anyOf", "oneOf", "prefixItems"];
     private static readonly string[] CountKeywords =
-        ["maxLength", "minLength", "maxItems", "minItems", "maxProperties", "minProperties", "maxContains", "minContains"];
+        [
+            "maxLength", "minLength", "maxItems", "minItems", "maxProperties", "minProperties", "maxContains",
+            "minContains",
+        ];
 
-    private static readonly string[] StringKeywords = ["$id", "$ref", "$anchor", "$dynamicAnchor", "$dynamicRef", "pattern", "title", "$schema"];
+    private static readonly string[] StringKeywords =
+        ["$id", "$ref", "$anchor", "$dynamicAnchor", "$dynamicRef", "pattern", "title", "$schema"];
 
     private static readonly (string Keyword, JsonSchemaKind Kind)[] CombiningKeywords =
         [("allOf", JsonSchemaKind.AllOf), ("anyOf", JsonSchemaKind.AnyOf), ("oneOf", JsonSchemaKind.OneOf)];
@@ -35,7 +41,11 @@ internal sealed class JsonSchemaDocument
     [
         (JsonSchemaKind.String, ["minLength", "maxLength", "pattern"]),
         (JsonSchemaKind.Number, ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"]),
-        (JsonSchemaKind.Array, ["items", "prefixItems", "additionalItems", "minItems", "maxItems", "uniqueItems", "contains", "unevaluatedItems"]),
+        (JsonSchemaKind.Array,
+            [
+                "items", "prefixItems", "additionalItems", "minItems", "maxItems", "uniqueItems", "contains",
+                "unevaluatedItems",
+            ]),
         (JsonSchemaKind.Object,
             ["properties", "required", "minProperties", "maxProperties", "dependencies", "patternProperties", "additionalProperties", "propertyNames",
              "dependentRequired", "dependentSchemas", "unevaluatedProperties"]),
@@ -47,7 +57,8 @@ internal sealed class JsonSchemaDocument
     private readonly Dictionary<JsonData, JsonData> _targets = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<JsonData, JsonData> _dynamicTargets = new(ReferenceEqualityComparer.Instance);
 
-    // The schemas whose references are not resolved yet. A queue, because resolving a reference may find more such schemas.
+    // The schemas whose references are not resolved yet. A queue, because resolving a reference may find more such
+    // schemas.
     private readonly Queue<JsonData> _unresolved = [];
     private readonly bool _isStrict;
     private readonly bool _hidesSiblings;
@@ -88,7 +99,8 @@ internal sealed class JsonSchemaDocument
     public JsonData? FindReferenceTarget(JsonData schema) => _targets.GetValueOrDefault(schema);
 
     /// <summary>
-    /// The target of a schema's <c>$dynamicRef</c> or <c>$recursiveRef</c>. It is resolved statically, to the anchor in the schema itself.
+    /// The target of a schema's <c>$dynamicRef</c> or <c>$recursiveRef</c>. It is resolved statically, to the anchor in
+    /// the schema itself.
     /// </summary>
     public JsonData? FindDynamicTarget(JsonData schema) => _dynamicTargets.GetValueOrDefault(schema);
 
@@ -96,7 +108,8 @@ internal sealed class JsonSchemaDocument
 
     private static string ToAbsoluteUri(string baseUri, string reference)
     {
-        if (Uri.TryCreate(baseUri, UriKind.Absolute, out var parsedBase) && Uri.TryCreate(parsedBase, reference, out var uri))
+        if (Uri.TryCreate(baseUri, UriKind.Absolute, out var parsedBase)
+            && Uri.TryCreate(parsedBase, reference, out var uri))
         {
             return uri.AbsoluteUri;
         }
@@ -104,7 +117,10 @@ internal sealed class JsonSchemaDocument
         return reference;
     }
 
-    /// <summary>Collects the identifiers of a schema and its subschemas, and checks that the values of keywords have the right form.</summary>
+    /// <summary>
+    /// Collects the identifiers of a schema and its subschemas, and checks that the values of keywords have the right
+    /// form.
+    /// </summary>
     private void VisitSchema(JsonData schema, string baseUri, string path)
     {
         if (schema.Kind != JsonKind.Object)
@@ -255,7 +271,8 @@ internal sealed class JsonSchemaDocument
     /// <summary>Whether a schema with <c>$ref</c> has no other keyword that counts.</summary>
     private bool IsOnlyReference(JsonData schema) => _hidesSiblings || schema.Members.Count == 1;
 
-    private static string? GetDynamicReference(JsonData schema) => schema.TextOf("$dynamicRef") ?? schema.TextOf("$recursiveRef");
+    private static string? GetDynamicReference(JsonData schema) =>
+        schema.TextOf("$dynamicRef") ?? schema.TextOf("$recursiveRef");
 
     private void FollowDynamicReference(JsonData schema)
     {
@@ -267,11 +284,13 @@ internal sealed class JsonSchemaDocument
     }
 
     private JsonData ResolveReference(string reference, string baseUri) =>
-        ResolveReferenceOrNull(reference, baseUri) ?? throw new InvalidSchemaException($"The reference '{reference}' leads nowhere.");
+        ResolveReferenceOrNull(reference, baseUri)
+        ?? throw new InvalidSchemaException($"The reference '{reference}' leads nowhere.");
 
     private JsonData? ResolveReferenceOrNull(string reference, string baseUri)
     {
-        // The meta-schemas of json-schema.org are not among the references. They accept almost everything, so treat them as the schema true.
+        // The meta-schemas of json-schema.org are not among the references. They accept almost everything, so treat
+        // them as the schema true.
         if (reference.StartsWith("http://json-schema.org/", StringComparison.Ordinal)
             || reference.StartsWith("https://json-schema.org/", StringComparison.Ordinal))
         {
@@ -296,7 +315,8 @@ internal sealed class JsonSchemaDocument
         };
         if (target?.Kind == JsonKind.Object && !_baseUris.ContainsKey(target))
         {
-            // The target was not visited as a schema yet, for example because it is under a keyword of another specification.
+            // The target was not visited as a schema yet, for example because it is under a keyword of another
+            // specification.
             VisitSchema(target, _baseUris.GetValueOrDefault(resource, uri), fragment);
         }
 
@@ -360,7 +380,8 @@ internal sealed class JsonSchemaDocument
                 return GetOrCreateNode(target);
             }
 
-            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => [GetOrCreateNode(target)]));
+            constraints.Add(
+                new JsonSchemaNode(this, JsonSchemaKind.AllOf, schema, parts: () => [GetOrCreateNode(target)]));
         }
 
         AddKeywordConstraints(schema, constraints);
@@ -379,7 +400,8 @@ internal sealed class JsonSchemaDocument
         {
             if (schema[keyword] is { Kind: JsonKind.Array } list)
             {
-                constraints.Add(new JsonSchemaNode(this, kind, schema, parts: () => [.. list.Items.Select(GetOrCreateNode)]));
+                constraints.Add(
+                    new JsonSchemaNode(this, kind, schema, parts: () => [.. list.Items.Select(GetOrCreateNode)]));
             }
         }
 
@@ -395,7 +417,8 @@ internal sealed class JsonSchemaDocument
 
         if (schema["not"] is { } rejected)
         {
-            constraints.Add(new JsonSchemaNode(this, JsonSchemaKind.Not, schema, parts: () => [GetOrCreateNode(rejected)]));
+            constraints.Add(
+                new JsonSchemaNode(this, JsonSchemaKind.Not, schema, parts: () => [GetOrCreateNode(rejected)]));
         }
 
         if (schema["if"] != null)
@@ -409,7 +432,10 @@ internal sealed class JsonSchemaDocument
         if (schema["type"] is { Kind: JsonKind.Array } types)
         {
             constraints.Add(new JsonSchemaNode(
-                this, JsonSchemaKind.AnyOf, schema, parts: () => [.. types.Items.Select(type => CreateTypeNode(type.Text, schema))]));
+                this,
+                JsonSchemaKind.AnyOf,
+                schema,
+                parts: () => [.. types.Items.Select(type => CreateTypeNode(type.Text, schema))]));
         }
         else if (schema.TextOf("type") is { } type)
         {

@@ -1,7 +1,9 @@
 namespace Milena.Schemas;
 
 /// <summary>Describes incompatibilities between two JSON Schemas.</summary>
-/// <remarks><see cref="Incompatibility"/> parses these texts: it takes the path, and the first "new" or "old" after it.</remarks>
+/// <remarks>
+/// <see cref="Incompatibility"/> parses these texts: it takes the path, and the first "new" or "old" after it.
+/// </remarks>
 internal static class JsonSchemaProblems
 {
     public static string Describe(string type, string path, ReadingCheck check)
@@ -16,13 +18,16 @@ internal static class JsonSchemaProblems
                 $"At path '{path}', the {writer} schema allows any value, and the {reader} one restricts it",
             _ when type.EndsWith("REMOVED_FROM_CLOSED_CONTENT_MODEL", StringComparison.Ordinal) =>
                 $"At path '{path}', the {writer} schema allows a property or item that the {reader} one forbids",
-            "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" or "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" =>
+            "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"
+                or "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" =>
                 $"At path '{path}', the {writer} schema declares something that does not fit the rule that the {reader} one has for undeclared "
                     + "properties or items",
-            "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" or "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" =>
+            "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"
+                or "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL" =>
                 $"At path '{path}', the {writer} schema has only its rule for undeclared properties or items, and the {reader} one declares "
                     + "something that allows less",
-            "TYPE_CHANGED" or "TYPE_NARROWED" or "COMBINED_TYPE_CHANGED" or "COMBINED_TYPE_SUBSCHEMAS_CHANGED" or "ENUM_ARRAY_CHANGED" =>
+            "TYPE_CHANGED" or "TYPE_NARROWED" or "COMBINED_TYPE_CHANGED" or "COMBINED_TYPE_SUBSCHEMAS_CHANGED"
+                or "ENUM_ARRAY_CHANGED" =>
                 $"At path '{path}', the {reader} schema does not accept every type or value that the {writer} one does",
             _ when type.EndsWith("_CHANGED", StringComparison.Ordinal) =>
                 $"At path '{path}', the {reader} schema has another constraint than the {writer} one",

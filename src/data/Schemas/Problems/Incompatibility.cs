@@ -2,10 +2,19 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas;
 
-/// <summary>One problem of those that registries and <see cref="ParsedSchema.FindProblemsReading(ParsedSchema)"/> report.</summary>
-/// <remarks>A problem is <c>{errorType:'…', description:'…', additionalInfo:'…'}</c>. Other messages are notes about what was compared.</remarks>
-/// <param name="Type">Confluent's name for the problem, such as <c>TYPE_MISMATCH</c>; empty if the message has none.</param>
-/// <param name="Path">The place in a schema: <c>/fields/1</c>, <c>#/properties/id</c>, <c>#/User/2</c>; null if the message names none.</param>
+/// <summary>
+/// One problem of those that registries and <see cref="ParsedSchema.FindProblemsReading(ParsedSchema)"/> report.
+/// </summary>
+/// <remarks>
+/// A problem is <c>{errorType:'…', description:'…', additionalInfo:'…'}</c>. Other messages are notes about what was
+/// compared.
+/// </remarks>
+/// <param name="Type">
+/// Confluent's name for the problem, such as <c>TYPE_MISMATCH</c>; empty if the message has none.
+/// </param>
+/// <param name="Path">
+/// The place in a schema: <c>/fields/1</c>, <c>#/properties/id</c>, <c>#/User/2</c>; null if the message names none.
+/// </param>
 /// <param name="IsInNew">Whether the message says that the path is one of the new schema.</param>
 internal sealed partial record Incompatibility(string Type, string Reason, string? Path, bool IsInNew)
 {
@@ -48,7 +57,8 @@ internal sealed partial record Incompatibility(string Type, string Reason, strin
     [GeneratedRegex("""^\{errorType:['"](?<type>\w+)""")]
     private static partial Regex ErrorType();
 
-    [GeneratedRegex("""description:(?<quote>['"])(?<text>.*?)\k<quote>(?:, additionalInfo:(?<other>['"])(?<info>.*)\k<other>)?\}?$""")]
+    [GeneratedRegex(
+        """description:(?<quote>['"])(?<text>.*?)\k<quote>(?:, additionalInfo:(?<other>['"])(?<info>.*)\k<other>)?\}?$""")]
     private static partial Regex Problem();
 
     /// <summary>Matches a quoted path, and the first "new" or "old" after it.</summary>

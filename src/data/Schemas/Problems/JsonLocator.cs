@@ -8,7 +8,9 @@ namespace Milena.Schemas;
 internal static class JsonLocator
 {
     /// <param name="steps">The path: names of members, and indexes of items.</param>
-    /// <returns>The zero-based line of the deepest step that exists; null if none does, or if the text is not JSON.</returns>
+    /// <returns>
+    /// The zero-based line of the deepest step that exists; null if none does, or if the text is not JSON.
+    /// </returns>
     public static int? FindLine(string text, IReadOnlyList<string> steps)
     {
         var bytes = Encoding.UTF8.GetBytes(text);
@@ -40,7 +42,9 @@ internal static class JsonLocator
         return bytes.AsSpan(0, (int)deepestPosition.Value).Count((byte)'\n');
     }
 
-    /// <summary>Moves the reader from the start of an object or array to the start of one of its members or items.</summary>
+    /// <summary>
+    /// Moves the reader from the start of an object or array to the start of one of its members or items.
+    /// </summary>
     /// <param name="position">Where the item, or the name of the member, begins.</param>
     private static bool TryMoveToChild(ref Utf8JsonReader reader, string step, out long position)
     {

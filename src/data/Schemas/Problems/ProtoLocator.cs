@@ -30,7 +30,9 @@ internal static class ProtoLocator
         return deepestLine;
     }
 
-    /// <summary>Finds the first matching line. A search for a field number skips nested messages, which have their own numbers.</summary>
+    /// <summary>
+    /// Finds the first matching line. A search for a field number skips nested messages, which have their own numbers.
+    /// </summary>
     private static int? FindMatchingLine(string[] lines, string pattern, int from, int to, bool isFieldNumber)
     {
         for (var line = from; line < to; line++)
@@ -55,7 +57,8 @@ internal static class ProtoLocator
         var depth = 0;
         for (var line = firstLine; line < lines.Length; line++)
         {
-            depth += lines[line].Count(character => character == '{') - lines[line].Count(character => character == '}');
+            depth += lines[line].Count(character => character == '{')
+                - lines[line].Count(character => character == '}');
             if (depth <= 0)
             {
                 return line + 1;

@@ -4,7 +4,9 @@ namespace Milena.Schemas;
 internal static class SchemaLocator
 {
     /// <param name="path">See <see cref="Incompatibility.Path"/>.</param>
-    /// <returns>The zero-based line of the path, or of its deepest step that exists; null if the first step is missing.</returns>
+    /// <returns>
+    /// The zero-based line of the path, or of its deepest step that exists; null if the first step is missing.
+    /// </returns>
     public static int? FindLine(bool isProtobuf, string text, string path)
     {
         var steps = SplitPath(path);
@@ -22,5 +24,6 @@ internal static class SchemaLocator
         return isProtobuf ? ProtoLocator.FindLine(text, steps) : JsonLocator.FindLine(text, steps);
     }
 
-    public static string[] SplitPath(string path) => path.TrimStart('#').Split('/', StringSplitOptions.RemoveEmptyEntries);
+    public static string[] SplitPath(string path) =>
+        path.TrimStart('#').Split('/', StringSplitOptions.RemoveEmptyEntries);
 }

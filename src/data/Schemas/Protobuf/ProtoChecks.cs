@@ -113,7 +113,8 @@ internal sealed class ProtoChecks(ProtoFile file, ProtoTypes types)
 
         if (field.KeyType != null && !IsValidMapKeyType(field.KeyType))
         {
-            throw new InvalidSchemaException($"The map '{field.Name}' of {DescribeScope(scope)} has keys of the type '{field.KeyType}'.");
+            throw new InvalidSchemaException(
+                $"The map '{field.Name}' of {DescribeScope(scope)} has keys of the type '{field.KeyType}'.");
         }
 
         if (field.Group == null && !ProtoTypes.Scalars.Contains(field.Type))

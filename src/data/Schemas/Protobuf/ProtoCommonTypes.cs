@@ -1,8 +1,8 @@
 namespace Milena.Schemas;
 
 /// <summary>
-/// The common types of Google and Confluent that schemas may import without a reference. Only the types whose data can be read
-/// and written are defined.
+/// The common types of Google and Confluent that schemas may import without a reference. Only the types whose data can
+/// be read and written are defined.
 /// </summary>
 internal static class ProtoCommonTypes
 {
@@ -29,7 +29,9 @@ internal static class ProtoCommonTypes
         """;
 
     private static readonly Lazy<ProtoTypes> Types = new(() => new ProtoTypes(
-        ProtoParser.Parse(Google), new Dictionary<string, ProtoFile> { ["confluent"] = ProtoParser.Parse(Confluent) }, isStrict: false));
+        ProtoParser.Parse(Google),
+        new Dictionary<string, ProtoFile> { ["confluent"] = ProtoParser.Parse(Confluent) },
+        isStrict: false));
 
     /// <param name="name">The full name, including the package.</param>
     public static ProtoType? Find(string name) => Types.Value.Find(name, null);

@@ -2,10 +2,13 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds the reasons why data of one <c>.proto</c> file cannot be read with another, by the rules of Confluent's registry.</summary>
+/// <summary>
+/// Finds the reasons why data of one <c>.proto</c> file cannot be read with another, by the rules of Confluent's
+/// registry.
+/// </summary>
 /// <remarks>
-/// Fields are compared by number, because the data does not contain names. Messages are compared by name, even if no field uses them, because a
-/// record may be any message of the file.
+/// Fields are compared by number, because the data does not contain names. Messages are compared by name, even if no
+/// field uses them, because a record may be any message of the file.
 /// </remarks>
 internal sealed class ProtoComparison(
     ProtoFile readerFile, ProtoTypes readerTypes, ProtoFile writerFile, ProtoTypes writerTypes, ReadingCheck check)
@@ -20,7 +23,8 @@ internal sealed class ProtoComparison(
         return FindProblems(readerFile.Content, writerFile.Content);
     }
 
-    protected override int StepsOf(ProtoMessage reader, ProtoMessage writer) => reader.Fields.Count + writer.Fields.Count;
+    protected override int StepsOf(ProtoMessage reader, ProtoMessage writer) =>
+        reader.Fields.Count + writer.Fields.Count;
 
     protected override bool Compare(ProtoMessage reader, ProtoMessage writer)
     {
@@ -66,7 +70,9 @@ internal sealed class ProtoComparison(
         }
     }
 
-    /// <summary>Fields that could be set together in the writer's schema must not exclude each other in the reader's.</summary>
+    /// <summary>
+    /// Fields that could be set together in the writer's schema must not exclude each other in the reader's.
+    /// </summary>
     private bool CheckOneOfs(ProtoMessage reader, ProtoMessage writer)
     {
         var standaloneNumbers = writer.Fields.Select(field => field.Number).ToHashSet();
@@ -219,7 +225,8 @@ internal sealed class ProtoComparison(
         if (!reader.IsMap)
         {
             var haveLabels = reader.Field.Label != null && writer.Field.Label != null;
-            return CheckFieldType(reader, writer, hasLabelChanged: haveLabels && reader.Field.Label != writer.Field.Label);
+            return CheckFieldType(
+                reader, writer, hasLabelChanged: haveLabels && reader.Field.Label != writer.Field.Label);
         }
 
         var areKeysReadable = CheckFieldType(reader.ToMapKey(), writer.ToMapKey(), hasLabelChanged: false);
@@ -318,7 +325,9 @@ internal sealed class ProtoComparison(
     private bool ReportChange(string type, Func<string, string> describe) =>
         ReportProblem(path => $"{{errorType:\"{type}\", description:\"{describe(path)}\"}}");
 
-    /// <summary>A field and the full name of its message, which is the scope in which the field's type is looked up.</summary>
+    /// <summary>
+    /// A field and the full name of its message, which is the scope in which the field's type is looked up.
+    /// </summary>
     private sealed record ScopedField(ProtoField Field, string Scope)
     {
         public bool IsMap => Field.KeyType != null;

@@ -34,7 +34,8 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         descriptor.PublicDependency.AddRange(GetImportIndexes("public"));
         descriptor.WeakDependency.AddRange(GetImportIndexes("weak"));
         descriptor.Options = BuildOptions(new FileOptions(), file.Content.Options);
-        descriptor.MessageType.AddRange(file.Content.Messages.Select(message => BuildMessageDescriptor(message, file.Package)));
+        descriptor.MessageType.AddRange(
+            file.Content.Messages.Select(message => BuildMessageDescriptor(message, file.Package)));
         descriptor.EnumType.AddRange(file.Content.Enums.Select(BuildEnumDescriptor));
         descriptor.Extension.AddRange(BuildExtensions(file.Content, file.Package));
         descriptor.Service.AddRange(file.Services.Select(BuildServiceDescriptor));
@@ -70,7 +71,11 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
     private DescriptorProto BuildMessageDescriptor(ProtoMessage message, string? scope)
     {
         scope = ProtoTypes.QualifyName(scope, message.Name);
-        var descriptor = new DescriptorProto { Name = message.Name, Options = BuildOptions(new MessageOptions(), message.Options) };
+        var descriptor = new DescriptorProto
+        {
+            Name = message.Name,
+            Options = BuildOptions(new MessageOptions(), message.Options),
+        };
         descriptor.Field.AddRange(message.Fields.Select(field => BuildFieldDescriptor(field, scope)));
         AddOneOfs(descriptor, message, scope);
         if (file.Syntax == "proto3")
@@ -79,7 +84,8 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         }
 
         AddMapEntryTypes(descriptor, message, scope);
-        descriptor.NestedType.AddRange(message.MessagesAndGroups.Select(nested => BuildMessageDescriptor(nested, scope)));
+        descriptor.NestedType.AddRange(
+            message.MessagesAndGroups.Select(nested => BuildMessageDescriptor(nested, scope)));
         descriptor.EnumType.AddRange(message.Enums.Select(BuildEnumDescriptor));
         descriptor.Extension.AddRange(BuildExtensions(message, scope));
         AddReservedAndExtensionRanges(descriptor, message);
@@ -119,7 +125,11 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
     {
         foreach (var map in message.Fields.Where(field => field.KeyType != null))
         {
-            var entry = new DescriptorProto { Name = GetMapEntryName(map), Options = new MessageOptions { MapEntry = true } };
+            var entry = new DescriptorProto
+            {
+                Name = GetMapEntryName(map),
+                Options = new MessageOptions { MapEntry = true },
+            };
             entry.Field.Add(BuildFieldDescriptor(new ProtoField("optional", map.KeyType!, "key", 1, []), scope));
             entry.Field.Add(BuildFieldDescriptor(new ProtoField("optional", map.Type, "value", 2, []), scope));
             descriptor.NestedType.Add(entry);
@@ -137,7 +147,8 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
             }
             else
             {
-                descriptor.ReservedRange.Add(new DescriptorProto.Types.ReservedRange { Start = range.From, End = range.To + 1 });
+                descriptor.ReservedRange.Add(
+                    new DescriptorProto.Types.ReservedRange { Start = range.From, End = range.To + 1 });
             }
         }
 
@@ -147,7 +158,11 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
 
     private EnumDescriptorProto BuildEnumDescriptor(ProtoEnum type)
     {
-        var descriptor = new EnumDescriptorProto { Name = type.Name, Options = BuildOptions(new EnumOptions(), type.Options) };
+        var descriptor = new EnumDescriptorProto
+        {
+            Name = type.Name,
+            Options = BuildOptions(new EnumOptions(), type.Options),
+        };
         descriptor.Value.AddRange(type.Constants.Select(constant => new EnumValueDescriptorProto
         {
             Name = constant.Name,
@@ -191,7 +206,8 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         {
             Name = field.Name,
             Number = field.Number,
-            JsonName = field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text ?? ProtoDescriptors.ToJsonName(field.Name),
+            JsonName = field.Options.FirstOrDefault(option => option.Name == "json_name")?.Value.Text
+                ?? ProtoDescriptors.ToJsonName(field.Name),
             Label = GetLabel(field),
             Options = BuildOptions(new FieldOptions(), field.Options),
         };
@@ -246,14 +262,16 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         return name + "Entry";
     }
 
-    private string GetQualifiedTypeName(string type, string? scope) => "." + (types.Find(type, scope)?.FullName ?? type.TrimStart('.'));
+    private string GetQualifiedTypeName(string type, string? scope) =>
+        "." + (types.Find(type, scope)?.FullName ?? type.TrimStart('.'));
 
     /// <summary>Sets the options that Protobuf itself defines. Returns null if none is set.</summary>
     private static T? BuildOptions<T>(T target, IReadOnlyList<ProtoOption> options) where T : class, IMessage
     {
         foreach (var option in options)
         {
-            if (target.Descriptor.FindFieldByName(option.Name) is { IsRepeated: false } field && ConvertOptionValue(field, option.Value) is { } value)
+            if (target.Descriptor.FindFieldByName(option.Name) is { IsRepeated: false } field
+                && ConvertOptionValue(field, option.Value) is { } value)
             {
                 field.Accessor.SetValue(target, value);
             }
@@ -268,7 +286,9 @@ internal sealed class ProtoDescriptorWriter(ProtoFile file, ProtoTypes types)
         FieldType.Bool => value.Word == "true",
         FieldType.Enum when field.EnumType.FindValueByName(value.Word ?? "") is { } constant =>
             Enum.ToObject(field.EnumType.ClrType, constant.Number),
-        FieldType.Int32 when int.TryParse(value.Word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) => number,
+        FieldType.Int32
+            when int.TryParse(
+                value.Word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) => number,
         _ => null,
     };
 }

@@ -10,8 +10,15 @@ internal static class ProtoDescriptors
 {
     private static readonly Dictionary<string, Lazy<ProtoFile>> WellKnownFiles = new[]
     {
-        AnyReflection.Descriptor, ApiReflection.Descriptor, DurationReflection.Descriptor, EmptyReflection.Descriptor, FieldMaskReflection.Descriptor,
-        SourceContextReflection.Descriptor, StructReflection.Descriptor, TimestampReflection.Descriptor, TypeReflection.Descriptor,
+        AnyReflection.Descriptor,
+        ApiReflection.Descriptor,
+        DurationReflection.Descriptor,
+        EmptyReflection.Descriptor,
+        FieldMaskReflection.Descriptor,
+        SourceContextReflection.Descriptor,
+        StructReflection.Descriptor,
+        TimestampReflection.Descriptor,
+        TypeReflection.Descriptor,
         WrappersReflection.Descriptor,
         DescriptorReflection.Descriptor,
     }.ToDictionary(file => file.Name, file => new Lazy<ProtoFile>(() => ReadFile(file.ToProto())));
@@ -153,7 +160,12 @@ internal static class ProtoDescriptors
                 && fieldDescriptor.TypeName.EndsWith($"{descriptor.Name}.{typeName}", StringComparison.Ordinal);
             if (isNestedMessage && mapEntries.TryGetValue(typeName, out var entry))
             {
-                return field with { Label = null, KeyType = GetTypeName(entry.Field[0]), Type = GetTypeName(entry.Field[1]) };
+                return field with
+                {
+                    Label = null,
+                    KeyType = GetTypeName(entry.Field[0]),
+                    Type = GetTypeName(entry.Field[1]),
+                };
             }
 
             if (IsGroup(fieldDescriptor) && groups.TryGetValue(typeName, out var group))
@@ -210,9 +222,10 @@ internal static class ProtoDescriptors
             descriptor.Name, [.. constants], [.. reservedNumbers, .. reservedNames], ReadOptions(descriptor.Options));
     }
 
-    private static IEnumerable<ProtoExtend> ReadExtends(IEnumerable<FieldDescriptorProto> fields, ProtoFile file) => fields
-        .GroupBy(field => field.Extendee)
-        .Select(group => new ProtoExtend(group.Key, [.. group.Select(field => ReadField(field, file))]));
+    private static IEnumerable<ProtoExtend> ReadExtends(IEnumerable<FieldDescriptorProto> fields, ProtoFile file) =>
+        fields
+            .GroupBy(field => field.Extendee)
+            .Select(group => new ProtoExtend(group.Key, [.. group.Select(field => ReadField(field, file))]));
 
     private static ProtoField ReadField(FieldDescriptorProto descriptor, ProtoFile file)
     {
@@ -227,7 +240,8 @@ internal static class ProtoDescriptors
             options.Add(new ProtoOption("json_name", new ProtoValue(Text: descriptor.JsonName)));
         }
 
-        return new ProtoField(ReadLabel(descriptor, file), GetTypeName(descriptor), descriptor.Name, descriptor.Number, options);
+        return new ProtoField(
+            ReadLabel(descriptor, file), GetTypeName(descriptor), descriptor.Name, descriptor.Number, options);
     }
 
     private static ProtoValue ReadDefaultValue(FieldDescriptorProto field)
@@ -260,7 +274,9 @@ internal static class ProtoDescriptors
         return field.Label == FieldDescriptorProto.Types.Label.Required ? "required" : "optional";
     }
 
-    /// <summary>The default JSON name of a field: underscores are removed, and the letter after each becomes upper case.</summary>
+    /// <summary>
+    /// The default JSON name of a field: underscores are removed, and the letter after each becomes upper case.
+    /// </summary>
     public static string ToJsonName(string name)
     {
         var jsonName = new StringBuilder(name.Length);
@@ -278,9 +294,13 @@ internal static class ProtoDescriptors
         return jsonName.ToString();
     }
 
-    private static string GetTypeName(FieldDescriptorProto field) => field.TypeName.Length > 0 ? field.TypeName : field.Type.ToString().ToLowerInvariant();
+    private static string GetTypeName(FieldDescriptorProto field) =>
+        field.TypeName.Length > 0 ? field.TypeName : field.Type.ToString().ToLowerInvariant();
 
-    /// <summary>Reads the options that Protobuf itself defines. Custom options are dropped, because their types are unknown here.</summary>
+    /// <summary>
+    /// Reads the options that Protobuf itself defines. Custom options are dropped, because their types are unknown
+    /// here.
+    /// </summary>
     private static IReadOnlyList<ProtoOption> ReadOptions(IMessage? message)
     {
         if (message == null)

@@ -6,13 +6,16 @@ namespace Milena.Schemas;
 internal static class ProtoOptions
 {
     /// <summary>Merges members with the same name into one member whose value is the list of their values.</summary>
-    public static IReadOnlyList<(string Name, ProtoValue Value)> MergeRepeatedMembers(IEnumerable<(string Name, ProtoValue Value)> members)
+    public static IReadOnlyList<(string Name, ProtoValue Value)> MergeRepeatedMembers(
+        IEnumerable<(string Name, ProtoValue Value)> members)
     {
         var valuesByName = members.GroupBy(member => member.Name, member => member.Value);
         return [.. valuesByName.Select(values => (values.Key, MergeIntoList([.. values])))];
     }
 
-    /// <summary>Sorts options by name and merges their members: <c>(o).a = 1, (o).b = 2</c> becomes <c>(o) = {a: 1, b: 2}</c>.</summary>
+    /// <summary>
+    /// Sorts options by name and merges their members: <c>(o).a = 1, (o).b = 2</c> becomes <c>(o) = {a: 1, b: 2}</c>.
+    /// </summary>
     /// <param name="fullNameOf">Returns the full name of a custom option.</param>
     public static List<ProtoOption> Normalize(IEnumerable<ProtoOption> options, Func<string, string> fullNameOf)
     {
@@ -37,7 +40,10 @@ internal static class ProtoOptions
         return normalized;
     }
 
-    /// <summary>Removes trailing zeros after a number's point, and the point too if the number is whole. Other words stay unchanged.</summary>
+    /// <summary>
+    /// Removes trailing zeros after a number's point, and the point too if the number is whole. Other words stay
+    /// unchanged.
+    /// </summary>
     public static string NormalizeWord(string word)
     {
         const NumberStyles style = NumberStyles.AllowDecimalPoint | NumberStyles.AllowLeadingSign;

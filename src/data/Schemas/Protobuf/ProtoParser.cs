@@ -67,7 +67,10 @@ internal sealed class ProtoParser
         }
     }
 
-    /// <summary>Reads a declaration that may occur both in a file and in a message. Returns false if the word does not begin one.</summary>
+    /// <summary>
+    /// Reads a declaration that may occur both in a file and in a message. Returns false if the word does not begin
+    /// one.
+    /// </summary>
     private bool TryReadNestableDeclaration(ProtoMessage owner, string word)
     {
         switch (word)
@@ -172,13 +175,15 @@ internal sealed class ProtoParser
         var options = ReadOptions();
         if (type == "group")
         {
-            return new ProtoField(label, name, name.ToLowerInvariant(), number, options, Group: ReadMessage(new ProtoMessage(name)));
+            return new ProtoField(
+                label, name, name.ToLowerInvariant(), number, options, Group: ReadMessage(new ProtoMessage(name)));
         }
 
         ExpectSymbol(";");
         if (number is < 1 or > ProtoRange.MaxNumber)
         {
-            throw _tokens.CreateSyntaxError($"the field '{name}' has the number {number}, which is not between 1 and {ProtoRange.MaxNumber}");
+            throw _tokens.CreateSyntaxError(
+                $"the field '{name}' has the number {number}, which is not between 1 and {ProtoRange.MaxNumber}");
         }
 
         return new ProtoField(label, type, name, number, options, keyType);
@@ -510,7 +515,8 @@ internal sealed class ProtoParser
         if (digits.StartsWith("0x", StringComparison.OrdinalIgnoreCase))
         {
             // Sixteen hexadecimal digits can set the sign bit.
-            return long.TryParse(digits[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out magnitude)
+            return long.TryParse(
+                digits[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out magnitude)
                 && magnitude >= 0;
         }
 

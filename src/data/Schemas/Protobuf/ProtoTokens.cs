@@ -69,7 +69,8 @@ internal sealed class ProtoTokens
 
     private static bool IsPartOfWord(char c) => char.IsAsciiLetterOrDigit(c) || c is '_' or '.';
 
-    private bool IsAtLeadingSign() => _text[_position] is '-' or '+' && _position + 1 < _text.Length && IsPartOfWord(_text[_position + 1]);
+    private bool IsAtLeadingSign() =>
+        _text[_position] is '-' or '+' && _position + 1 < _text.Length && IsPartOfWord(_text[_position + 1]);
 
     private bool IsAtExponentSign() =>
         _text[_position] is '-' or '+' && _text[_position - 1] is 'e' or 'E' && char.IsAsciiDigit(_text[_tokenStart]);

@@ -1,25 +1,33 @@
 namespace Milena.Schemas;
 
-/// <summary>A message or enum with its full name. Both are null for a type of which only the package is known.</summary>
+/// <summary>
+/// A message or enum with its full name. Both are null for a type of which only the package is known.
+/// </summary>
 internal sealed record ProtoType(string FullName, ProtoFile? File, ProtoMessage? Message = null, ProtoEnum? Enum = null)
 {
     /// <summary>The name without the package.</summary>
     public string LocalName => File?.Package is { } package ? FullName[(package.Length + 1)..] : FullName;
 
-    public bool IsMapEntry => Message?.Options.Any(option => option.Name == "map_entry" && option.Value.Word == "true") ?? false;
+    public bool IsMapEntry =>
+        Message?.Options.Any(option => option.Name == "map_entry" && option.Value.Word == "true") ?? false;
 }
 
-/// <summary>The types that a <c>.proto</c> file can name: its own, those of its imports, and those that come with Protobuf.</summary>
+/// <summary>
+/// The types that a <c>.proto</c> file can name: its own, those of its imports, and those that come with Protobuf.
+/// </summary>
 internal sealed class ProtoTypes
 {
     public static readonly IReadOnlySet<string> Scalars = new HashSet<string>
     {
-        "double", "float", "int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32", "sfixed64",
+        "double", "float", "int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32",
+        "sfixed64",
         "bool", "string", "bytes",
     };
 
-    // Files that are built into every registry and need no reference. Their content is not needed here, so any name in their packages is accepted.
-    private static readonly (string Folder, string Package)[] OpaquePackages = [("google/type/", "google.type."), ("confluent/", "confluent.")];
+    // Files that are built into every registry and need no reference. Their content is not needed here, so any name in
+    // their packages is accepted.
+    private static readonly (string Folder, string Package)[] OpaquePackages =
+        [("google/type/", "google.type."), ("confluent/", "confluent.")];
 
     private readonly Dictionary<string, ProtoType> _types = [];
     private readonly Dictionary<ProtoMessage, ProtoType> _messages = new(ReferenceEqualityComparer.Instance);
@@ -47,7 +55,8 @@ internal sealed class ProtoTypes
     {
         var allFiles = references.Values.Append(_file);
         var imports = allFiles.SelectMany(file => file.Imports).Select(import => import.File).Distinct().ToList();
-        // A reference may be named after its message instead of its file. It can stand for any import, and the checks find missing types.
+        // A reference may be named after its message instead of its file. It can stand for any import, and the checks
+        // find missing types.
         var hasReferenceByOtherName = references.Keys.Except(imports).Any();
         foreach (var import in imports.Where(name => !references.ContainsKey(name)))
         {
@@ -89,7 +98,9 @@ internal sealed class ProtoTypes
         return FindByFullName(name);
     }
 
-    /// <summary>The full name of an extension field, such as a custom option; the name itself if it is unknown.</summary>
+    /// <summary>
+    /// The full name of an extension field, such as a custom option; the name itself if it is unknown.
+    /// </summary>
     public string FindExtension(string name, string? scope)
     {
         for (var current = scope ?? ""; current.Length > 0; current = GetEnclosingScope(current))
@@ -106,7 +117,8 @@ internal sealed class ProtoTypes
     /// <param name="message">A message of this file or of an imported file.</param>
     public ProtoType GetMessageType(ProtoMessage message) => _messages[message];
 
-    public static string QualifyName(string? scope, string name) => string.IsNullOrEmpty(scope) ? name : $"{scope}.{name}";
+    public static string QualifyName(string? scope, string name) =>
+        string.IsNullOrEmpty(scope) ? name : $"{scope}.{name}";
 
     public bool IsOwn(ProtoType type) => type.File == _file;
 
@@ -134,7 +146,8 @@ internal sealed class ProtoTypes
             RegisterTypes(file, message, name);
         }
 
-        _extensions.UnionWith(owner.Extends.SelectMany(extend => extend.Fields).Select(field => QualifyName(scope, field.Name)));
+        _extensions.UnionWith(
+            owner.Extends.SelectMany(extend => extend.Fields).Select(field => QualifyName(scope, field.Name)));
         foreach (var enumType in owner.Enums)
         {
             var name = QualifyName(scope, enumType.Name);

@@ -5,7 +5,8 @@ namespace Milena.Schemas;
 
 /// <summary>Writes <c>.proto</c> files in the layout in which Confluent's registry stores them.</summary>
 /// <param name="types">
-/// Null to write the canonical text. Otherwise the text is normalized: names are fully qualified, fields are sorted by number, and options by name.
+/// Null to write the canonical text. Otherwise the text is normalized: names are fully qualified, fields are sorted by
+/// number, and options by name.
 /// </param>
 internal sealed class ProtoWriter(ProtoTypes? types)
 {
@@ -77,7 +78,8 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         WriteFields(groupFields, scope);
         WriteSection(
             message.Extensions,
-            extension => WriteLine($"extensions {FormatRanges(extension.Ranges)}{FormatInlineOptions(extension.Options)};"));
+            extension =>
+                WriteLine($"extensions {FormatRanges(extension.Ranges)}{FormatInlineOptions(extension.Options)};"));
         WriteSection(ArrangeExtends(message.Extends, scope), extend => WriteExtend(extend, scope));
         WriteTypes(message, scope);
     }
@@ -108,7 +110,8 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         ArrangeOptions(type.Options).ForEach(WriteOption);
         foreach (var constant in ArrangeConstants(type.Constants))
         {
-            WriteLine($"{constant.Name} = {constant.Number.ToString(CultureInfo.InvariantCulture)}{FormatInlineOptions(constant.Options)};");
+            WriteLine(
+                $"{constant.Name} = {constant.Number.ToString(CultureInfo.InvariantCulture)}{FormatInlineOptions(constant.Options)};");
         }
     });
 
@@ -122,7 +125,10 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         var number = field.Number.ToString(CultureInfo.InvariantCulture);
         if (field.Group != null)
         {
-            WriteMessage(field.Group, scope, $"{label}group {field.Group.Name} = {number}{FormatInlineOptions(field.Options)} {{");
+            WriteMessage(
+                field.Group,
+                scope,
+                $"{label}group {field.Group.Name} = {number}{FormatInlineOptions(field.Options)} {{");
             return;
         }
 
@@ -322,7 +328,8 @@ internal sealed class ProtoWriter(ProtoTypes? types)
     private List<ProtoOption> ArrangeOptions(IReadOnlyList<ProtoOption> options) =>
         IsNormalized ? ProtoOptions.Normalize(options, QualifyOptionName) : [.. options];
 
-    private List<ProtoField> ArrangeFields(IEnumerable<ProtoField> fields) => IsNormalized ? [.. fields.OrderBy(field => field.Number)] : [.. fields];
+    private List<ProtoField> ArrangeFields(IEnumerable<ProtoField> fields) =>
+        IsNormalized ? [.. fields.OrderBy(field => field.Number)] : [.. fields];
 
     /// <summary>Normalized text has one statement for each range, and numbers before names.</summary>
     private List<IReadOnlyList<ProtoRange>> ArrangeReserved(IReadOnlyList<IReadOnlyList<ProtoRange>> reserved)
@@ -364,7 +371,9 @@ internal sealed class ProtoWriter(ProtoTypes? types)
         _text.Append('\n');
     }
 
-    /// <summary>Writes no line break after the opening brace: the blank line that begins the first section ends that line.</summary>
+    /// <summary>
+    /// Writes no line break after the opening brace: the blank line that begins the first section ends that line.
+    /// </summary>
     private void WriteBlock(string opening, Action writeContent)
     {
         _text.Append(' ', IndentWidth * _depth).Append(opening);

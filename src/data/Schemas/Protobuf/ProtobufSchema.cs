@@ -24,7 +24,8 @@ internal sealed class ProtobufSchema : ParsedSchema
     public ProtoShapes Shapes => _shapes;
 
     /// <summary>The full names of the file's own top-level messages.</summary>
-    public IReadOnlyList<string> MessageNames => [.. _file.Content.Messages.Select(message => ProtoTypes.QualifyName(_file.Package, message.Name))];
+    public IReadOnlyList<string> MessageNames =>
+        [.. _file.Content.Messages.Select(message => ProtoTypes.QualifyName(_file.Package, message.Name))];
 
     public override SchemaFormat Format => SchemaFormat.Protobuf;
 
@@ -37,14 +38,17 @@ internal sealed class ProtobufSchema : ParsedSchema
     public static ProtobufSchema Parse(string text, IReadOnlyList<ReferencedSchema> references, bool isRegistered)
     {
         var referenced = References.SortByDependency(references)
-            .ToDictionary(reference => reference.Name, reference => ParseFile(SchemaText.CheckLengthAndTrimBom(reference.Text)));
+            .ToDictionary(
+                reference => reference.Name, reference => ParseFile(SchemaText.CheckLengthAndTrimBom(reference.Text)));
         var file = ParseFile(text);
         return new ProtobufSchema(file, new ProtoTypes(file, referenced, isStrict: !isRegistered));
     }
 
-    public override string TextAs(string? format) => format == "serialized" ? ProtoDescriptorWriter.WriteBase64(_file, _types) : CanonicalText;
+    public override string TextAs(string? format) =>
+        format == "serialized" ? ProtoDescriptorWriter.WriteBase64(_file, _types) : CanonicalText;
 
-    public override IJsonCodec CreateJsonCodec(IReadOnlyList<int>? messageIndexes = null) => new ProtoJsonCodec(_shapes, GetMessageShape(messageIndexes));
+    public override IJsonCodec CreateJsonCodec(IReadOnlyList<int>? messageIndexes = null) =>
+        new ProtoJsonCodec(_shapes, GetMessageShape(messageIndexes));
 
     public override bool IsData(ReadOnlySpan<byte> data, IReadOnlyList<int>? messageIndexes = null)
     {
@@ -76,7 +80,9 @@ internal sealed class ProtobufSchema : ParsedSchema
         }
     }
 
-    /// <summary>Reads the data directly as this schema's message of the same name, as every Protobuf reader does.</summary>
+    /// <summary>
+    /// Reads the data directly as this schema's message of the same name, as every Protobuf reader does.
+    /// </summary>
     private protected override IJsonReader CreateReader(ParsedSchema writer, IReadOnlyList<int>? messageIndexes)
     {
         var name = ((ProtobufSchema)writer).GetMessageShape(messageIndexes).Name;
@@ -89,7 +95,8 @@ internal sealed class ProtobufSchema : ParsedSchema
     {
         if (FindMessage(messageIndexes) is not { } message)
         {
-            throw new FormatException($"The schema has no message at the place '{string.Join('/', messageIndexes ?? [])}'.");
+            throw new FormatException(
+                $"The schema has no message at the place '{string.Join('/', messageIndexes ?? [])}'.");
         }
 
         return _shapes.GetOrCreateShape(message);

@@ -1,9 +1,11 @@
 namespace Milena.Schemas;
 
-/// <summary>A schema registry for tests, without a server. Serializers take it in place of a registry's client. Thread-safe.</summary>
+/// <summary>
+/// A schema registry for tests, without a server. Serializers take it in place of a registry's client. Thread-safe.
+/// </summary>
 /// <remarks>
-/// It has the default rule of real registries: a new version must be able to read the data of the one before (BACKWARD). It has no contexts, no
-/// rules for data and no other compatibility levels.
+/// It has the default rule of real registries: a new version must be able to read the data of the one before
+/// (BACKWARD). It has no contexts, no rules for data and no other compatibility levels.
 /// </remarks>
 public sealed class InMemorySchemaRegistry : ISchemaRegistry
 {
@@ -17,7 +19,8 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
     private readonly List<Entry> _entries = [];
 
     /// <inheritdoc/>
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default) =>
         RunUnderLock(() => GetWithoutSubject(schema => schema.Id == id, $"Schema {id} not found."));
 
     /// <inheritdoc/>
@@ -25,7 +28,8 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         RunUnderLock(() => GetWithoutSubject(schema => schema.Guid == guid, $"Schema {guid} not found."));
 
     /// <inheritdoc/>
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) =>
         RunUnderLock(() => GetVersionEntry(subject, version).Registered);
 
     /// <inheritdoc/>
@@ -63,7 +67,8 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
         if (versions is [.., var last] && parsed.FindProblemsReading(last.Registered.Schema) is { Count: > 0 } problems)
         {
             throw new RegistryException(
-                Incompatible, $"The schema cannot read the data of version {versions.Count} of '{subject}': {string.Join(' ', problems)}");
+                Incompatible,
+                $"The schema cannot read the data of version {versions.Count} of '{subject}': {string.Join(' ', problems)}");
         }
 
         // Equal schemas have one id, whatever their subjects.
@@ -113,7 +118,8 @@ public sealed class InMemorySchemaRegistry : ISchemaRegistry
             ?? throw new RegistryException(UnknownVersion, $"Version {version} of '{subject}' not found.");
     }
 
-    private IEnumerable<RegisteredSchema> FindEqualSchemas(SchemaDefinition schema, ParsedSchema parsed, bool normalize) =>
+    private IEnumerable<RegisteredSchema> FindEqualSchemas(
+        SchemaDefinition schema, ParsedSchema parsed, bool normalize) =>
         from entry in _entries
         where entry.Definition.Format == schema.Format && entry.Definition.References.SequenceEqual(schema.References)
         where GetComparedText(entry.Registered.Schema, normalize) == GetComparedText(parsed, normalize)

@@ -36,10 +36,13 @@ public enum RuleKind
 }
 
 /// <summary>One rule of a schema, as it is registered.</summary>
-/// <param name="Type">The language of the expression: CEL, CEL_FIELD, JSONATA, ENCRYPT, or a client's custom type.</param>
+/// <param name="Type">
+/// The language of the expression: CEL, CEL_FIELD, JSONATA, ENCRYPT, or a client's custom type.
+/// </param>
 /// <param name="Tags">The rule applies only to fields with one of these tags; empty for all fields.</param>
 /// <param name="OnSuccess">
-/// An action such as ERROR, NONE or DLQ, or two comma-separated actions if the rule runs in two modes. Null for no action.
+/// An action such as ERROR, NONE or DLQ, or two comma-separated actions if the rule runs in two modes. Null for no
+/// action.
 /// </param>
 /// <param name="OnFailure">The action on failure, in the same form; null for ERROR.</param>
 public sealed record SchemaRule(
@@ -55,14 +58,18 @@ public sealed record SchemaRule(
     string? OnFailure,
     bool Disabled)
 {
-    /// <summary>Why the rule cannot be run; null if it is well-formed. Registries accept rules that clients do not understand.</summary>
+    /// <summary>
+    /// Why the rule cannot be run; null if it is well-formed. Registries accept rules that clients do not understand.
+    /// </summary>
     public string? Problem { get; init; }
 
     /// <summary>Whether the rule encrypts fields, or the whole data.</summary>
     public bool Encrypts => Type is "ENCRYPT" or "ENCRYPT_BY_OWNER" or "ENCRYPT_PAYLOAD";
 }
 
-/// <summary>The rules of a schema (<c>ruleSet</c>), and the tags and properties from its metadata that the rules use.</summary>
+/// <summary>
+/// The rules of a schema (<c>ruleSet</c>), and the tags and properties from its metadata that the rules use.
+/// </summary>
 public sealed class SchemaRules
 {
     private static readonly char[] PathSyntaxCharacters = ['$', '.', '*', '?', '[', ']'];
@@ -75,7 +82,8 @@ public sealed class SchemaRules
         MigrationRules = ReadEnabledRules(ruleSet, "migrationRules", RuleMode.UpDown);
         EncodingRules = ReadEnabledRules(ruleSet, "encodingRules", RuleMode.WriteRead);
         Tags = ReadMembers(metadata, "tags").ToDictionary(tag => tag.Name, tag => ReadStrings(tag.Value));
-        Properties = ReadMembers(metadata, "properties").ToDictionary(property => property.Name, property => property.Value.ToString());
+        Properties = ReadMembers(metadata, "properties")
+            .ToDictionary(property => property.Name, property => property.Value.ToString());
         _tagPatterns = new(() => [.. Tags.Select(tag => (CompilePathPattern(tag.Key), tag.Value))]);
     }
 
@@ -89,7 +97,8 @@ public sealed class SchemaRules
     public IReadOnlyList<SchemaRule> EncodingRules { get; }
 
     /// <summary>The rules that encrypt data when it is written.</summary>
-    public IEnumerable<SchemaRule> Encrypting => DomainRules.Concat(EncodingRules).Where(rule => rule.Encrypts && rule.Mode != RuleMode.Read);
+    public IEnumerable<SchemaRule> Encrypting =>
+        DomainRules.Concat(EncodingRules).Where(rule => rule.Encrypts && rule.Mode != RuleMode.Read);
 
     /// <summary>Whether a rule encrypts data when it is written.</summary>
     public bool Encrypts => Encrypting.Any();
@@ -100,15 +109,20 @@ public sealed class SchemaRules
     /// <summary>Default parameters for all rules. A rule's own parameters take precedence.</summary>
     public IReadOnlyDictionary<string, string> Properties { get; }
 
-    /// <summary>A parameter such as <c>dlq.topic</c>, from the rule or else from the schema's metadata. Null if neither sets it.</summary>
-    public string? ParameterOf(SchemaRule rule, string name) => rule.Params.GetValueOrDefault(name) ?? Properties.GetValueOrDefault(name);
+    /// <summary>
+    /// A parameter such as <c>dlq.topic</c>, from the rule or else from the schema's metadata. Null if neither sets it.
+    /// </summary>
+    public string? ParameterOf(SchemaRule rule, string name) =>
+        rule.Params.GetValueOrDefault(name) ?? Properties.GetValueOrDefault(name);
 
     /// <summary>The tags that the metadata gives a field.</summary>
     /// <param name="fullName">The field's name, qualified by its record: <c>shop.Order.price</c>.</param>
     public IEnumerable<string> TagsOf(string fullName) =>
         _tagPatterns.Value.Where(pattern => pattern.Path.IsMatch(fullName)).SelectMany(pattern => pattern.Tags);
 
-    /// <summary>Finds out whether another version would write in clear what these rules encrypt in their own schema.</summary>
+    /// <summary>
+    /// Finds out whether another version would write in clear what these rules encrypt in their own schema.
+    /// </summary>
     /// <remarks>
     /// Searches the schemas' texts, which works for all three formats. It detects a schema without the tag, such as one
     /// derived from a type, but not a tag that only some fields have lost.
@@ -141,7 +155,8 @@ public sealed class SchemaRules
     /// <returns>Null if there is no rule for clients to run, as with almost all schemas.</returns>
     public static SchemaRules? Of(JsonElement? metadata, JsonElement? ruleSet)
     {
-        if (ruleSet is not { ValueKind: JsonValueKind.Object } set || ReadString(set, "enableAt") is not (null or "ALL" or "CLIENT"))
+        if (ruleSet is not { ValueKind: JsonValueKind.Object } set
+            || ReadString(set, "enableAt") is not (null or "ALL" or "CLIENT"))
         {
             return null;
         }
@@ -261,6 +276,8 @@ public sealed class SchemaRules
     private static bool TryGetMember(JsonElement json, string name, JsonValueKind kind, out JsonElement value)
     {
         value = default;
-        return json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out value) && value.ValueKind == kind;
+        return json.ValueKind == JsonValueKind.Object
+            && json.TryGetProperty(name, out value)
+            && value.ValueKind == kind;
     }
 }

@@ -1,6 +1,9 @@
 namespace Milena.Schemas;
 
-/// <summary>The names that Confluent's converters write into schemas of all formats, so that Connect's types can be restored from them.</summary>
+/// <summary>
+/// The names that Confluent's converters write into schemas of all formats, so that Connect's types can be restored
+/// from them.
+/// </summary>
 internal static class ConnectNames
 {
     public const string Decimal = "org.apache.kafka.connect.data.Decimal";

@@ -21,7 +21,9 @@ internal enum DataKind
     Map,
     Struct,
 
-    /// <summary>A union or a oneof: a struct with one field for each alternative, of which only one has a value.</summary>
+    /// <summary>
+    /// A union or a oneof: a struct with one field for each alternative, of which only one has a value.
+    /// </summary>
     Choice,
 }
 
@@ -45,7 +47,10 @@ internal sealed record DataType(DataKind Kind)
 
     public IReadOnlyDictionary<string, string> Parameters { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
-    /// <summary>Reads the default of a field; null if the field has none. Reading fails for a default that was registered unchecked.</summary>
+    /// <summary>
+    /// Reads the default of a field; null if the field has none. Reading fails for a default that was registered
+    /// unchecked.
+    /// </summary>
     public Func<object?>? Default { get; init; }
 
     public int Precision { get; init; } = DefaultPrecision;

@@ -1,7 +1,8 @@
 namespace Milena.Schemas;
 
 /// <summary>
-/// Caches the type of each part of a schema. Without the cache, parts that contain the same part twice would double the work at each level.
+/// Caches the type of each part of a schema. Without the cache, parts that contain the same part twice would double the
+/// work at each level.
 /// </summary>
 internal sealed class TypeNesting<TPart, TType>(TypeRules rules)
     where TPart : class

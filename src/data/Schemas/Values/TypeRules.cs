@@ -1,14 +1,18 @@
 namespace Milena.Schemas;
 
-/// <summary>The differences in how ksqlDB and Confluent's converters, with their settings, read and write the same schema.</summary>
+/// <summary>
+/// The differences in how ksqlDB and Confluent's converters, with their settings, read and write the same schema.
+/// </summary>
 /// <param name="User">The name of the component that uses the types, for error messages.</param>
-/// <param name="MaxDepth">How deeply types may be nested. The limit exists because types are compared and written recursively.</param>
+/// <param name="MaxDepth">
+/// How deeply types may be nested. The limit exists because types are compared and written recursively.
+/// </param>
 internal sealed record TypeRules(string User, int MaxDepth)
 {
     /// <summary>
-    /// Whether the types are Connect's. If so, <c>connect.type</c> and <c>connect.name</c> determine a type, a union with one branch is a choice,
-    /// and Protobuf lists and maps cannot hold null. Otherwise the types are SQL's: a repeated message <c>…Entry</c> is a map, and a Protobuf
-    /// decimal states its precision.
+    /// Whether the types are Connect's. If so, <c>connect.type</c> and <c>connect.name</c> determine a type, a union
+    /// with one branch is a choice, and Protobuf lists and maps cannot hold null. Otherwise the types are SQL's: a
+    /// repeated message <c>…Entry</c> is a map, and a Protobuf decimal states its precision.
     /// </summary>
     public bool IsConnect { get; init; }
 

@@ -9,12 +9,13 @@ internal abstract class ValueCodec(DataType type)
 
     /// <param name="messageIndexes">Protobuf only: the position of the data's message in the file.</param>
     /// <exception cref="FormatException">The form has no types for the schema.</exception>
-    public static ValueCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, ValueForm form) => schema switch
-    {
-        AvroSchema avro => new AvroCodec(avro.Type, form),
-        ProtobufSchema file => CreateProtobufCodec(file, messageIndexes, form),
-        _ => throw new ArgumentException($"There is no such codec for {schema.Format}.", nameof(schema)),
-    };
+    public static ValueCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, ValueForm form) =>
+        schema switch
+        {
+            AvroSchema avro => new AvroCodec(avro.Type, form),
+            ProtobufSchema file => CreateProtobufCodec(file, messageIndexes, form),
+            _ => throw new ArgumentException($"There is no such codec for {schema.Format}.", nameof(schema)),
+        };
 
     /// <exception cref="FormatException">The value does not fit the schema.</exception>
     public abstract void Write(object? value, IBufferWriter<byte> destination);
@@ -22,7 +23,8 @@ internal abstract class ValueCodec(DataType type)
     /// <exception cref="FormatException">The data is damaged, or has a value that the form cannot hold.</exception>
     public abstract object? Read(ReadOnlySpan<byte> data);
 
-    private static ProtobufCodec CreateProtobufCodec(ProtobufSchema file, IReadOnlyList<int> messageIndexes, ValueForm form)
+    private static ProtobufCodec CreateProtobufCodec(
+        ProtobufSchema file, IReadOnlyList<int> messageIndexes, ValueForm form)
     {
         var messageName = file.GetMessageShape(messageIndexes).Name;
         var plan = new ProtoPlans(file, form.Rules).GetOrCreatePlan(messageName);

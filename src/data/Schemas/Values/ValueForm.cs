@@ -2,10 +2,14 @@ using System.Numerics;
 
 namespace Milena.Schemas;
 
-/// <summary>Defines how a user of the codecs represents the values that have no single .NET type: structs, decimals, dates and times.</summary>
+/// <summary>
+/// Defines how a user of the codecs represents the values that have no single .NET type: structs, decimals, dates and
+/// times.
+/// </summary>
 /// <remarks>
-/// All other values are the same for every user: bool, int, long, float, double, string, byte[], a list, and a dictionary with keys of the type
-/// object. Methods throw <see cref="FormatException"/> for a value that the form cannot hold.
+/// All other values are the same for every user: bool, int, long, float, double, string, byte[], a list, and a
+/// dictionary with keys of the type object. Methods throw <see cref="FormatException"/> for a value that the form
+/// cannot hold.
 /// </remarks>
 internal abstract class ValueForm(TypeRules rules)
 {

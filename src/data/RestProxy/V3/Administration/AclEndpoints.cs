@@ -4,7 +4,9 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3.Administration;
 
-/// <summary>Lists, creates and deletes ACLs. A cluster without an authorizer responds to each call with an error.</summary>
+/// <summary>
+/// Lists, creates and deletes ACLs. A cluster without an authorizer responds to each call with an error.
+/// </summary>
 internal static class AclEndpoints
 {
     private static readonly QueryParameter ResourceType = new(
@@ -20,13 +22,29 @@ internal static class AclEndpoints
     {
         QueryParameter[] filter = [ResourceType, ResourceName, PatternType, Principal, Host, Operation, Permission];
         QueryParameter[] requiredToDelete = [ResourceType, PatternType, Operation, Permission];
-        routes.Get("/acls", ListAclsAsync, new RouteDoc("The permissions that a filter matches.") { Response = typeof(Collection<AclData>), Query = filter });
-        routes.Post("/acls", CreateAclAsync, new RouteDoc("Creates a permission.") { Body = typeof(CreateAclRequest), Status = 201 });
-        routes.Post("/acls:batch", CreateAclBatchAsync, new RouteDoc("Creates permissions.") { Body = typeof(CreateAclsRequest), Status = 204 });
+        routes.Get(
+            "/acls",
+            ListAclsAsync,
+            new RouteDoc("The permissions that a filter matches.")
+            {
+                Response = typeof(Collection<AclData>),
+                Query = filter,
+            });
+        routes.Post(
+            "/acls",
+            CreateAclAsync,
+            new RouteDoc("Creates a permission.") { Body = typeof(CreateAclRequest), Status = 201 });
+        routes.Post(
+            "/acls:batch",
+            CreateAclBatchAsync,
+            new RouteDoc("Creates permissions.") { Body = typeof(CreateAclsRequest), Status = 204 });
         routes.Delete("/acls", DeleteAclsAsync, new RouteDoc("Deletes the permissions that a filter matches.")
         {
             Response = typeof(DeletedAcls),
-            Query = [.. filter.Select(parameter => parameter with { IsRequired = requiredToDelete.Contains(parameter) })],
+            Query =
+            [
+                .. filter.Select(parameter => parameter with { IsRequired = requiredToDelete.Contains(parameter) }),
+            ],
         });
     }
 
@@ -68,7 +86,8 @@ internal static class AclEndpoints
     }
 
     /// <param name="isStrict">
-    /// Whether a missing parameter is an error. For deletions it is, because an omission would otherwise delete everything.
+    /// Whether a missing parameter is an error. For deletions it is, because an omission would otherwise delete
+    /// everything.
     /// </param>
     private static AclFilter ReadFilter(ClusterRequest request, bool isStrict)
     {
@@ -81,7 +100,8 @@ internal static class AclEndpoints
             ReadEnum(PatternType, AclPattern.Any),
             ReadText(Host));
 
-        string? ReadText(QueryParameter parameter) => request.GetQueryValue(parameter.Name) is { Length: > 0 } text ? text : null;
+        string? ReadText(QueryParameter parameter) =>
+            request.GetQueryValue(parameter.Name) is { Length: > 0 } text ? text : null;
 
         T ReadEnum<T>(QueryParameter parameter, T any)
             where T : struct, Enum
@@ -100,7 +120,8 @@ internal static class AclEndpoints
     {
         if (body is not { ResourceName: { } name, Principal: { } principal })
         {
-            throw V3Errors.InvalidPayload("A permission needs resource_type, resource_name, pattern_type, principal, host, operation and permission.");
+            throw V3Errors.InvalidPayload(
+                "A permission needs resource_type, resource_name, pattern_type, principal, host, operation and permission.");
         }
 
         var rule = new AclRule(

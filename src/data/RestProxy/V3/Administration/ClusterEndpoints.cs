@@ -8,9 +8,12 @@ internal static class ClusterEndpoints
 {
     public static void Map(ClusterRoutes routes)
     {
-        routes.GetClusters(ListClustersAsync, new RouteDoc("The clusters that the proxy serves: one.") { Response = typeof(Collection<ClusterData>) });
+        routes.GetClusters(
+            ListClustersAsync,
+            new RouteDoc("The clusters that the proxy serves: one.") { Response = typeof(Collection<ClusterData>) });
         routes.Get("", GetClusterAsync, new RouteDoc("The cluster.") { Response = typeof(ClusterData) });
-        routes.Get("/brokers", ListBrokersAsync, new RouteDoc("The brokers.") { Response = typeof(Collection<BrokerData>) });
+        routes.Get(
+            "/brokers", ListBrokersAsync, new RouteDoc("The brokers.") { Response = typeof(Collection<BrokerData>) });
         routes.Get("/brokers/{broker_id}", GetBrokerAsync, new RouteDoc("A broker.") { Response = typeof(BrokerData) });
     }
 
@@ -33,7 +36,8 @@ internal static class ClusterEndpoints
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         var brokers = cluster.Brokers.Select(broker => BrokerData.Of(request.Cluster, request.ClusterId, broker));
         await request.RespondAsync(
-            Collection<BrokerData>.Of(BrokerData.Name, request.Cluster.AppendPath("brokers"), brokers), V3Json.Relaxed.CollectionBrokerData);
+            Collection<BrokerData>.Of(BrokerData.Name, request.Cluster.AppendPath("brokers"), brokers),
+            V3Json.Relaxed.CollectionBrokerData);
     }
 
     private static async Task GetBrokerAsync(ClusterRequest request)
@@ -42,6 +46,7 @@ internal static class ClusterEndpoints
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
         var broker = cluster.Brokers.FirstOrDefault(broker => broker.Id == id)
             ?? throw V3Errors.NotFound($"No running broker has the id {id}. The cluster's /brokers lists them.");
-        await request.RespondAsync(BrokerData.Of(request.Cluster, request.ClusterId, broker), V3Json.Relaxed.BrokerData);
+        await request.RespondAsync(
+            BrokerData.Of(request.Cluster, request.ClusterId, broker), V3Json.Relaxed.BrokerData);
     }
 }

@@ -9,20 +9,32 @@ internal static class ConfigEndpoints
 {
     public static void Map(ClusterRoutes routes)
     {
-        MapOwnerRoutes(routes, "/topics/{topic_name}/configs", "a topic", request => ConfigOwner.Topic(request, request.Topic));
-        MapOwnerRoutes(routes, "/brokers/{broker_id}/configs", "a broker", request => ConfigOwner.Broker(request, request.GetPathNumber("broker_id")));
+        MapOwnerRoutes(
+            routes, "/topics/{topic_name}/configs", "a topic", request => ConfigOwner.Topic(request, request.Topic));
+        MapOwnerRoutes(
+            routes,
+            "/brokers/{broker_id}/configs",
+            "a broker",
+            request => ConfigOwner.Broker(request, request.GetPathNumber("broker_id")));
         MapOwnerRoutes(routes, "/broker-configs", "all brokers", ConfigOwner.AllBrokers);
-        routes.Get("/topics/-/configs", ListAllTopicConfigsAsync, new RouteDoc("The settings of all topics.") { Response = typeof(Collection<ConfigData>) });
+        routes.Get(
+            "/topics/-/configs",
+            ListAllTopicConfigsAsync,
+            new RouteDoc("The settings of all topics.") { Response = typeof(Collection<ConfigData>) });
         routes.Get("/brokers/-/configs", ListAllBrokerConfigsAsync,
             new RouteDoc("The settings of each broker.") { Response = typeof(Collection<ConfigData>) });
-        routes.Post("/topics/-/configs:alter", AlterTopicConfigsAsync, new RouteDoc("Changes settings of several topics. The response lists those that failed.")
-        {
-            Body = typeof(AlterTopicsConfigsRequest),
-            Response = typeof(AlterTopicsConfigsResponse),
-        });
+        routes.Post(
+            "/topics/-/configs:alter",
+            AlterTopicConfigsAsync,
+            new RouteDoc("Changes settings of several topics. The response lists those that failed.")
+            {
+                Body = typeof(AlterTopicsConfigsRequest),
+                Response = typeof(AlterTopicsConfigsResponse),
+            });
     }
 
-    private static void MapOwnerRoutes(ClusterRoutes routes, string path, string owner, Func<ClusterRequest, ConfigOwner> getOwner)
+    private static void MapOwnerRoutes(
+        ClusterRoutes routes, string path, string owner, Func<ClusterRequest, ConfigOwner> getOwner)
     {
         routes.Get(
             path,
@@ -31,7 +43,11 @@ internal static class ConfigEndpoints
         routes.Post(
             $"{path}:alter",
             request => AlterConfigsAsync(request, getOwner(request)),
-            new RouteDoc($"Changes settings of {owner}: all of them, or none.") { Body = typeof(AlterConfigsRequest), Status = 204 });
+            new RouteDoc($"Changes settings of {owner}: all of them, or none.")
+            {
+                Body = typeof(AlterConfigsRequest),
+                Status = 204,
+            });
         routes.Get(
             $"{path}/{{name}}", request => GetConfigAsync(request, getOwner(request)),
             new RouteDoc($"A setting of {owner}.") { Response = typeof(ConfigData) });
@@ -41,14 +57,16 @@ internal static class ConfigEndpoints
             new RouteDoc($"Changes a setting of {owner}.") { Body = typeof(UpdateConfigRequest), Status = 204 });
         routes.Delete(
             $"{path}/{{name}}",
-            request => ApplyChangesAsync(request, getOwner(request), [ConfigChange.Reset(request.GetPathValue("name"))]),
+            request =>
+                ApplyChangesAsync(request, getOwner(request), [ConfigChange.Reset(request.GetPathValue("name"))]),
             new RouteDoc($"Gives a setting of {owner} its default again.") { Status = 204 });
     }
 
     private static async Task ListConfigsAsync(ClusterRequest request, ConfigOwner owner)
     {
         var configs = await DescribeConfigsAsync(request, [owner]);
-        await request.RespondAsync(Collection<ConfigData>.Of(owner.Kind, owner.Configs, configs), V3Json.Relaxed.CollectionConfigData);
+        await request.RespondAsync(
+            Collection<ConfigData>.Of(owner.Kind, owner.Configs, configs), V3Json.Relaxed.CollectionConfigData);
     }
 
     private static async Task GetConfigAsync(ClusterRequest request, ConfigOwner owner)
@@ -83,7 +101,9 @@ internal static class ConfigEndpoints
         ClusterRequest request, ConfigOwner owner, IReadOnlyCollection<ConfigChange> changes, bool validateOnly = false)
     {
         var result = await request.Admin.AlterConfigsAsync(
-            new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [owner.Resource] = changes }, validateOnly, request.Cancellation);
+            new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [owner.Resource] = changes },
+            validateOnly,
+            request.Cancellation);
         if (result.Errors.TryGetValue(owner.Resource, out var error))
         {
             throw await TranslateAlterErrorAsync(request, owner, changes, error);
@@ -93,7 +113,8 @@ internal static class ConfigEndpoints
     }
 
     /// <summary>
-    /// Reports an unknown setting as "not found", like an unknown topic. The cluster has one error for both unknown names and bad values.
+    /// Reports an unknown setting as "not found", like an unknown topic. The cluster has one error for both unknown
+    /// names and bad values.
     /// </summary>
     private static async Task<RejectedException> TranslateAlterErrorAsync(
         ClusterRequest request, ConfigOwner owner, IReadOnlyCollection<ConfigChange> changes, ClientException error)
@@ -113,15 +134,18 @@ internal static class ConfigEndpoints
     private static async Task ListAllTopicConfigsAsync(ClusterRequest request)
     {
         var topics = await request.Admin.ListTopicsAsync(cancellation: request.Cancellation);
-        var configs = await DescribeConfigsAsync(request, [.. topics.Select(topic => ConfigOwner.Topic(request, topic.Name))]);
+        var configs =
+            await DescribeConfigsAsync(request, [.. topics.Select(topic => ConfigOwner.Topic(request, topic.Name))]);
         await request.RespondAsync(
-            Collection<ConfigData>.Of(ConfigOwner.TopicKind, request.Cluster.AppendPath("topics/-/configs"), configs), V3Json.Relaxed.CollectionConfigData);
+            Collection<ConfigData>.Of(ConfigOwner.TopicKind, request.Cluster.AppendPath("topics/-/configs"), configs),
+            V3Json.Relaxed.CollectionConfigData);
     }
 
     private static async Task ListAllBrokerConfigsAsync(ClusterRequest request)
     {
         var cluster = await request.Admin.DescribeClusterAsync(cancellation: request.Cancellation);
-        var configs = await DescribeConfigsAsync(request, [.. cluster.Brokers.Select(broker => ConfigOwner.Broker(request, broker.Id))]);
+        var configs = await DescribeConfigsAsync(
+            request, [.. cluster.Brokers.Select(broker => ConfigOwner.Broker(request, broker.Id))]);
         await request.RespondAsync(
             Collection<ConfigData>.Of(ConfigOwner.BrokerKind, request.Cluster.AppendPath("brokers/-/configs"), configs),
             V3Json.Relaxed.CollectionConfigData);
@@ -143,11 +167,14 @@ internal static class ConfigEndpoints
 
         var result = await request.Admin.AlterConfigsAsync(changes, body.ValidateOnly ?? false, request.Cancellation);
         var failures = result.Errors.Select(
-            error => new AlterTopicConfigsFailure(error.Key.Name, V3Errors.FromClusterError(error.Value).ErrorCode, error.Value.Message));
-        await request.RespondAsync(new AlterTopicsConfigsResponse([.. failures]), V3Json.Relaxed.AlterTopicsConfigsResponse);
+            error => new AlterTopicConfigsFailure(
+                error.Key.Name, V3Errors.FromClusterError(error.Value).ErrorCode, error.Value.Message));
+        await request.RespondAsync(
+            new AlterTopicsConfigsResponse([.. failures]), V3Json.Relaxed.AlterTopicsConfigsResponse);
     }
 
-    private static async Task<IEnumerable<ConfigData>> DescribeConfigsAsync(ClusterRequest request, IReadOnlyList<ConfigOwner> owners)
+    private static async Task<IEnumerable<ConfigData>> DescribeConfigsAsync(
+        ClusterRequest request, IReadOnlyList<ConfigOwner> owners)
     {
         if (owners.Count == 0)
         {
@@ -156,7 +183,9 @@ internal static class ConfigEndpoints
 
         var configsByResource = await request.Admin.DescribeConfigsAsync(
             owners.Select(owner => owner.Resource), includeSynonyms: true, cancellation: request.Cancellation);
-        return owners.SelectMany(owner => configsByResource[owner.Resource].Values.OrderBy(config => config.Name, StringComparer.Ordinal).Select(owner.ToData));
+        return owners.SelectMany(
+            owner => configsByResource[owner.Resource].Values.OrderBy(config => config.Name, StringComparer.Ordinal)
+                .Select(owner.ToData));
     }
 
     private static IReadOnlyCollection<ConfigChange> ParseConfigChanges(IReadOnlyList<AlterConfigEntry>? entries)
@@ -184,8 +213,10 @@ internal static class ConfigEndpoints
             ("APPEND", { } value) => ConfigChange.Append(name, value),
             ("SUBTRACT", { } value) => ConfigChange.Subtract(name, value),
             ("SET" or "APPEND" or "SUBTRACT", null) =>
-                throw V3Errors.InvalidPayload($"The setting {name} has no value. To return to the default, give it the operation DELETE."),
-            _ => throw V3Errors.InvalidPayload($"There is no operation {operation}. Use SET, DELETE, APPEND or SUBTRACT."),
+                throw V3Errors.InvalidPayload(
+                    $"The setting {name} has no value. To return to the default, give it the operation DELETE."),
+            _ => throw V3Errors.InvalidPayload(
+                $"There is no operation {operation}. Use SET, DELETE, APPEND or SUBTRACT."),
         };
     }
 

@@ -16,7 +16,9 @@ internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, st
 
     private int? BrokerId { get; init; }
 
-    /// <summary>Whether listing its settings returns all that exist. The cluster-wide list has only those that were set.</summary>
+    /// <summary>
+    /// Whether listing its settings returns all that exist. The cluster-wide list has only those that were set.
+    /// </summary>
     public bool HasAllConfigs => Kind != ClusterKind;
 
     private Place Owner { get; init; }
@@ -26,13 +28,21 @@ internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, st
     public static ConfigOwner Topic(ClusterRequest request, string name)
     {
         var place = request.Cluster.AppendItem("topics", "topic", name);
-        return new ConfigOwner(request.ClusterId, ConfigResource.Topic(name), TopicKind, place.AppendPath("configs")) { TopicName = name, Owner = place };
+        return new ConfigOwner(request.ClusterId, ConfigResource.Topic(name), TopicKind, place.AppendPath("configs"))
+        {
+            TopicName = name,
+            Owner = place,
+        };
     }
 
     public static ConfigOwner Broker(ClusterRequest request, int id)
     {
         var place = request.Cluster.AppendItem("brokers", "broker", id);
-        return new ConfigOwner(request.ClusterId, ConfigResource.Broker(id), BrokerKind, place.AppendPath("configs")) { BrokerId = id, Owner = place };
+        return new ConfigOwner(request.ClusterId, ConfigResource.Broker(id), BrokerKind, place.AppendPath("configs"))
+        {
+            BrokerId = id,
+            Owner = place,
+        };
     }
 
     public static ConfigOwner AllBrokers(ClusterRequest request) =>

@@ -13,14 +13,24 @@ internal static class GroupEndpoints
 
     public static void Map(ClusterRoutes routes)
     {
-        routes.Get(GroupsPath, ListGroupsAsync, new RouteDoc("The consumer groups.") { Response = typeof(Collection<ConsumerGroupData>) });
-        routes.Get(GroupPath, GetGroupAsync, new RouteDoc("A consumer group.") { Response = typeof(ConsumerGroupData) });
-        routes.Get($"{GroupPath}/consumers", ListConsumersAsync, new RouteDoc("The consumers of a group.") { Response = typeof(Collection<ConsumerData>) });
+        routes.Get(
+            GroupsPath,
+            ListGroupsAsync,
+            new RouteDoc("The consumer groups.") { Response = typeof(Collection<ConsumerGroupData>) });
+        routes.Get(
+            GroupPath, GetGroupAsync, new RouteDoc("A consumer group.") { Response = typeof(ConsumerGroupData) });
+        routes.Get(
+            $"{GroupPath}/consumers",
+            ListConsumersAsync,
+            new RouteDoc("The consumers of a group.") { Response = typeof(Collection<ConsumerData>) });
         routes.Get(ConsumerPath, GetConsumerAsync, new RouteDoc("A consumer.") { Response = typeof(ConsumerData) });
         routes.Get(
             $"{ConsumerPath}/assignments",
             ListAssignmentsAsync,
-            new RouteDoc("The partitions that a consumer reads.") { Response = typeof(Collection<ConsumerAssignmentData>) });
+            new RouteDoc("The partitions that a consumer reads.")
+            {
+                Response = typeof(Collection<ConsumerAssignmentData>),
+            });
         routes.Get(
             $"{ConsumerPath}/assignments/{{topic_name}}/partitions/{{partition_id}}",
             GetAssignmentAsync,
@@ -56,7 +66,8 @@ internal static class GroupEndpoints
         var groups = descriptions.Values.Values.OrderBy(group => group.Id, StringComparer.Ordinal)
             .Select(group => ConsumerGroupData.Of(request.Cluster, request.ClusterId, group));
         await request.RespondAsync(
-            Collection<ConsumerGroupData>.Of(ConsumerGroupData.Name, request.Cluster.AppendPath("consumer-groups"), groups),
+            Collection<ConsumerGroupData>.Of(
+                ConsumerGroupData.Name, request.Cluster.AppendPath("consumer-groups"), groups),
             V3Json.Relaxed.CollectionConsumerGroupData);
     }
 
@@ -87,13 +98,18 @@ internal static class GroupEndpoints
     private static async Task ListAssignmentsAsync(ClusterRequest request)
     {
         var (group, member) = await FindMemberAsync(request);
-        var place = ConsumerGroupData.GetPlace(request.Cluster, group.Id).AppendItem("consumers", "consumer", member.Id).AppendPath("assignments");
-        var assignments = member.Partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition);
+        var place = ConsumerGroupData.GetPlace(request.Cluster, group.Id)
+            .AppendItem("consumers", "consumer", member.Id)
+            .AppendPath("assignments");
+        var assignments = member.Partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal)
+            .ThenBy(partition => partition.Partition);
         await request.RespondAsync(
             Collection<ConsumerAssignmentData>.Of(
                 ConsumerAssignmentData.Name,
                 place,
-                assignments.Select(partition => ConsumerAssignmentData.Of(request.Cluster, request.ClusterId, group.Id, member, partition))),
+                assignments.Select(
+                    partition =>
+                        ConsumerAssignmentData.Of(request.Cluster, request.ClusterId, group.Id, member, partition))),
             V3Json.Relaxed.CollectionConsumerAssignmentData);
     }
 
@@ -110,7 +126,8 @@ internal static class GroupEndpoints
         await request.RespondAsync(assignment, V3Json.Relaxed.ConsumerAssignmentData);
     }
 
-    private static async Task<(GroupDescription Group, MemberDescription Member)> FindMemberAsync(ClusterRequest request)
+    private static async Task<(GroupDescription Group, MemberDescription Member)> FindMemberAsync(
+        ClusterRequest request)
     {
         var group = await DescribeGroupAsync(request);
         var id = request.GetPathValue("consumer_id");

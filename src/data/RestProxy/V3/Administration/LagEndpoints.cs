@@ -10,7 +10,9 @@ internal static class LagEndpoints
     public static void Map(ClusterRoutes routes, string groupPath)
     {
         routes.Get(
-            $"{groupPath}/lags", ListLagsAsync, new RouteDoc("The lag of a group in each partition.") { Response = typeof(Collection<ConsumerLagData>) });
+            $"{groupPath}/lags",
+            ListLagsAsync,
+            new RouteDoc("The lag of a group in each partition.") { Response = typeof(Collection<ConsumerLagData>) });
         routes.Get(
             $"{groupPath}/lags/{{topic_name}}/partitions/{{partition_id}}",
             GetPartitionLagAsync,
@@ -18,14 +20,18 @@ internal static class LagEndpoints
         routes.Get(
             $"{groupPath}/lag-summary",
             GetLagSummaryAsync,
-            new RouteDoc("The total lag of a group, and its partition with the highest lag.") { Response = typeof(ConsumerGroupLagSummaryData) });
+            new RouteDoc("The total lag of a group, and its partition with the highest lag.")
+            {
+                Response = typeof(ConsumerGroupLagSummaryData),
+            });
     }
 
     private static async Task ListLagsAsync(ClusterRequest request)
     {
         var (group, lags) = await ComputeLagsAsync(request);
         await request.RespondAsync(
-            Collection<ConsumerLagData>.Of(ConsumerLagData.Name, ConsumerGroupData.GetPlace(request.Cluster, group).AppendPath("lags"), lags),
+            Collection<ConsumerLagData>.Of(
+                ConsumerLagData.Name, ConsumerGroupData.GetPlace(request.Cluster, group).AppendPath("lags"), lags),
             V3Json.Relaxed.CollectionConsumerLagData);
     }
 
@@ -43,7 +49,9 @@ internal static class LagEndpoints
         var (group, lags) = await ComputeLagsAsync(request);
         var place = ConsumerGroupData.GetPlace(request.Cluster, group);
         var max = lags.MaxBy(lag => lag.Lag)!;
-        var consumerLink = max.ConsumerId.Length == 0 ? null : place.AppendItem("consumers", "consumer", max.ConsumerId).Link;
+        var consumerLink = max.ConsumerId.Length == 0
+            ? null
+            : place.AppendItem("consumers", "consumer", max.ConsumerId).Link;
         await request.RespondAsync(
             new ConsumerGroupLagSummaryData(
                 "KafkaConsumerGroupLagSummary",
@@ -58,12 +66,15 @@ internal static class LagEndpoints
                 max.Lag,
                 lags.Sum(lag => lag.Lag),
                 consumerLink,
-                request.Cluster.AppendItem("topics", "topic", max.TopicName).AppendItem("partitions", "partition", max.PartitionId).Link),
+                request.Cluster.AppendItem("topics", "topic", max.TopicName)
+                    .AppendItem("partitions", "partition", max.PartitionId)
+                    .Link),
             V3Json.Relaxed.ConsumerGroupLagSummaryData);
     }
 
     /// <returns>The group's id and the lags of at least one partition.</returns>
-    private static async Task<(string Group, IReadOnlyList<ConsumerLagData> Lags)> ComputeLagsAsync(ClusterRequest request)
+    private static async Task<(string Group, IReadOnlyList<ConsumerLagData> Lags)> ComputeLagsAsync(
+        ClusterRequest request)
     {
         var group = await GroupEndpoints.DescribeGroupAsync(request);
         var committed = await request.Admin.ListGroupOffsetsAsync(group.Id, request.Cancellation);

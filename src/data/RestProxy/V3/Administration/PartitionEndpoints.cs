@@ -15,7 +15,10 @@ internal static class PartitionEndpoints
 
     public static void Map(ClusterRoutes routes)
     {
-        routes.Get(PartitionsPath, ListPartitionsAsync, new RouteDoc("The partitions of a topic.") { Response = typeof(Collection<PartitionData>) });
+        routes.Get(
+            PartitionsPath,
+            ListPartitionsAsync,
+            new RouteDoc("The partitions of a topic.") { Response = typeof(Collection<PartitionData>) });
         routes.Get(PartitionPath, GetPartitionAsync, new RouteDoc("A partition.") { Response = typeof(PartitionData) });
         routes.Get(
             $"{PartitionPath}/offset",
@@ -27,7 +30,10 @@ internal static class PartitionEndpoints
             });
         routes.Get($"{PartitionPath}/replicas", ListReplicasAsync,
             new RouteDoc("The replicas of a partition.") { Response = typeof(Collection<ReplicaData>) });
-        routes.Get($"{PartitionPath}/replicas/{{broker_id}}", GetReplicaAsync, new RouteDoc("A replica.") { Response = typeof(ReplicaData) });
+        routes.Get(
+            $"{PartitionPath}/replicas/{{broker_id}}",
+            GetReplicaAsync,
+            new RouteDoc("A replica.") { Response = typeof(ReplicaData) });
         routes.Get(
             "/brokers/{broker_id}/partition-replicas",
             ListBrokerReplicasAsync,
@@ -35,30 +41,42 @@ internal static class PartitionEndpoints
         routes.Get(
             "/topics/-/partitions/-/reassignment",
             ListReassignmentsAsync,
-            new RouteDoc("The moves of replicas that are under way.") { Response = typeof(Collection<ReassignmentData>) });
+            new RouteDoc("The moves of replicas that are under way.")
+            {
+                Response = typeof(Collection<ReassignmentData>),
+            });
         routes.Get(
             $"{PartitionsPath}/-/reassignment",
             ListTopicReassignmentsAsync,
-            new RouteDoc("The moves of a topic's replicas that are under way.") { Response = typeof(Collection<ReassignmentData>) });
+            new RouteDoc("The moves of a topic's replicas that are under way.")
+            {
+                Response = typeof(Collection<ReassignmentData>),
+            });
         routes.Get(
             $"{PartitionPath}/reassignment",
             GetReassignmentAsync,
-            new RouteDoc("The move of a partition's replicas that is under way.") { Response = typeof(ReassignmentData) });
+            new RouteDoc("The move of a partition's replicas that is under way.")
+            {
+                Response = typeof(ReassignmentData),
+            });
     }
 
     private static async Task ListPartitionsAsync(ClusterRequest request)
     {
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
         var place = request.Cluster.AppendItem("topics", "topic", topic.Name);
-        var partitions = topic.Partitions.Select(partition => PartitionData.Of(place, request.ClusterId, topic.Name, partition));
+        var partitions = topic.Partitions.Select(
+            partition => PartitionData.Of(place, request.ClusterId, topic.Name, partition));
         await request.RespondAsync(
-            Collection<PartitionData>.Of(PartitionData.Name, place.AppendPath("partitions"), partitions), V3Json.Relaxed.CollectionPartitionData);
+            Collection<PartitionData>.Of(PartitionData.Name, place.AppendPath("partitions"), partitions),
+            V3Json.Relaxed.CollectionPartitionData);
     }
 
     private static async Task GetPartitionAsync(ClusterRequest request)
     {
         var place = request.Cluster.AppendItem("topics", "topic", request.Topic);
-        var partition = PartitionData.Of(place, request.ClusterId, request.Topic, await DescribePartitionAsync(request));
+        var partition = PartitionData.Of(
+            place, request.ClusterId, request.Topic, await DescribePartitionAsync(request));
         await request.RespondAsync(partition, V3Json.Relaxed.PartitionData);
     }
 
@@ -71,10 +89,14 @@ internal static class PartitionEndpoints
 
         var partition = new TopicPartition(request.Topic, (await DescribePartitionAsync(request)).Partition);
         var startOffsets = await request.Admin.ListOffsetsAsync(
-            new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest }, cancellation: request.Cancellation);
+            new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest },
+            cancellation: request.Cancellation);
         var endOffsets = await request.Admin.ListOffsetsAsync(
-            new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Latest }, cancellation: request.Cancellation);
-        var place = request.Cluster.AppendItem("topics", "topic", partition.Topic).AppendItem("partitions", "partition", partition.Partition).AppendPath("offset");
+            new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Latest },
+            cancellation: request.Cancellation);
+        var place = request.Cluster.AppendItem("topics", "topic", partition.Topic)
+            .AppendItem("partitions", "partition", partition.Partition)
+            .AppendPath("offset");
         await request.RespondAsync(
             new PartitionWithOffsetsData(
                 "KafkaPartitionWithOffsets",
@@ -90,11 +112,14 @@ internal static class PartitionEndpoints
     private static async Task ListReplicasAsync(ClusterRequest request)
     {
         var partition = await DescribePartitionAsync(request);
-        var place = request.Cluster.AppendItem("topics", "topic", request.Topic).AppendItem("partitions", "partition", partition.Partition).AppendPath("replicas");
+        var place = request.Cluster.AppendItem("topics", "topic", request.Topic)
+            .AppendItem("partitions", "partition", partition.Partition)
+            .AppendPath("replicas");
         await WriteReplicasAsync(
             request,
             place,
-            partition.Replicas.Select(broker => ReplicaData.Of(request.Cluster, request.ClusterId, request.Topic, partition, broker)));
+            partition.Replicas.Select(
+                broker => ReplicaData.Of(request.Cluster, request.ClusterId, request.Topic, partition, broker)));
     }
 
     private static async Task GetReplicaAsync(ClusterRequest request)
@@ -156,13 +181,16 @@ internal static class PartitionEndpoints
     {
         var id = request.GetPathNumber("partition_id");
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
-        return topic.Partitions.FirstOrDefault(partition => partition.Partition == id) ?? throw V3Errors.PartitionNotFound(id);
+        return topic.Partitions.FirstOrDefault(partition => partition.Partition == id)
+            ?? throw V3Errors.PartitionNotFound(id);
     }
 
     private static Task WriteReplicasAsync(ClusterRequest request, Place place, IEnumerable<ReplicaData> replicas) =>
-        request.RespondAsync(Collection<ReplicaData>.Of(ReplicaData.Name, place, replicas), V3Json.Relaxed.CollectionReplicaData);
+        request.RespondAsync(
+            Collection<ReplicaData>.Of(ReplicaData.Name, place, replicas), V3Json.Relaxed.CollectionReplicaData);
 
-    private static async Task WriteReassignmentsAsync(ClusterRequest request, Place place, IReadOnlyCollection<TopicPartition>? partitions)
+    private static async Task WriteReassignmentsAsync(
+        ClusterRequest request, Place place, IReadOnlyCollection<TopicPartition>? partitions)
     {
         var reassignments = await request.Admin.ListReassignmentsAsync(partitions, request.Cancellation);
         var entries = reassignments

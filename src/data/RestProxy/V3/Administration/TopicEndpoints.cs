@@ -13,15 +13,39 @@ internal static class TopicEndpoints
 
     public static void Map(ClusterRoutes routes)
     {
-        routes.Get("/topics", ListTopicsAsync, new RouteDoc("All topics.") { Response = typeof(Collection<TopicData>), Query = [IncludeAuthorizedOperations] });
+        routes.Get(
+            "/topics",
+            ListTopicsAsync,
+            new RouteDoc("All topics.")
+            {
+                Response = typeof(Collection<TopicData>),
+                Query = [IncludeAuthorizedOperations],
+            });
         routes.Post(
-            "/topics", CreateTopicAsync, new RouteDoc("Creates a topic.") { Body = typeof(CreateTopicRequest), Response = typeof(TopicData), Status = 201 });
-        routes.Get("/topics/{topic_name}", GetTopicAsync, new RouteDoc("A topic.") { Response = typeof(TopicData), Query = [IncludeAuthorizedOperations] });
+            "/topics",
+            CreateTopicAsync,
+            new RouteDoc("Creates a topic.")
+            {
+                Body = typeof(CreateTopicRequest),
+                Response = typeof(TopicData),
+                Status = 201,
+            });
+        routes.Get(
+            "/topics/{topic_name}",
+            GetTopicAsync,
+            new RouteDoc("A topic.") { Response = typeof(TopicData), Query = [IncludeAuthorizedOperations] });
         routes.Patch(
             "/topics/{topic_name}",
             AddPartitionsAsync,
-            new RouteDoc("Adds partitions to a topic.") { Body = typeof(UpdateTopicRequest), Response = typeof(TopicData) });
-        routes.Delete("/topics/{topic_name}", DeleteTopicAsync, new RouteDoc("Deletes a topic with its records.") { Status = 204 });
+            new RouteDoc("Adds partitions to a topic.")
+            {
+                Body = typeof(UpdateTopicRequest),
+                Response = typeof(TopicData),
+            });
+        routes.Delete(
+            "/topics/{topic_name}",
+            DeleteTopicAsync,
+            new RouteDoc("Deletes a topic with its records.") { Status = 204 });
     }
 
     /// <summary>Describes all topics, except those that are deleted in the meantime.</summary>
@@ -31,7 +55,8 @@ internal static class TopicEndpoints
         var topics = await request.Admin.ListTopicsAsync(includeInternal, request.Cancellation);
         var described = await request.Admin.DescribeTopicsAsync(
             topics.Select(topic => topic.Name), includeAuthorizedOperations, request.Cancellation);
-        if (described.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } error)
+        if (described.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition)
+            is { } error)
         {
             throw error;
         }
@@ -42,14 +67,18 @@ internal static class TopicEndpoints
     private static async Task ListTopicsAsync(ClusterRequest request)
     {
         // Omit internal topics, as Confluent's proxy does.
-        var topics = await DescribeAllAsync(request, includeInternal: false, request.GetQueryFlag(IncludeAuthorizedOperations.Name));
+        var topics = await DescribeAllAsync(
+            request, includeInternal: false, request.GetQueryFlag(IncludeAuthorizedOperations.Name));
         await request.RespondAsync(
             Collection<TopicData>.Of(
-                TopicData.Name, request.Cluster.AppendPath("topics"), topics.Select(topic => TopicData.Of(request.Cluster, request.ClusterId, topic))),
+                TopicData.Name,
+                request.Cluster.AppendPath("topics"),
+                topics.Select(topic => TopicData.Of(request.Cluster, request.ClusterId, topic))),
             V3Json.Relaxed.CollectionTopicData);
     }
 
-    private static Task GetTopicAsync(ClusterRequest request) => RespondWithTopicAsync(request, request.GetQueryFlag(IncludeAuthorizedOperations.Name));
+    private static Task GetTopicAsync(ClusterRequest request) =>
+        RespondWithTopicAsync(request, request.GetQueryFlag(IncludeAuthorizedOperations.Name));
 
     private static async Task CreateTopicAsync(ClusterRequest request)
     {
@@ -67,9 +96,12 @@ internal static class TopicEndpoints
         var name = body.TopicName!;
         var topic = new NewTopic(name, body.PartitionsCount, body.ReplicationFactor)
         {
-            Replicas = body.ReplicasAssignments is { Count: > 0 } assignments ? OrderAssignmentsByPartition(assignments) : null,
+            Replicas = body.ReplicasAssignments is { Count: > 0 } assignments
+                ? OrderAssignmentsByPartition(assignments)
+                : null,
             // If a setting is given twice, the last value is used.
-            Configs = body.Configs?.GroupBy(config => config.Name!).ToDictionary(configs => configs.Key, configs => configs.Last().Value!),
+            Configs = body.Configs?.GroupBy(config => config.Name!)
+                .ToDictionary(configs => configs.Key, configs => configs.Last().Value!),
         };
         var validateOnly = body.ValidateOnly ?? false;
         var created = (await request.Admin.CreateTopicsAsync([topic], validateOnly, request.Cancellation))[name];
@@ -103,11 +135,13 @@ internal static class TopicEndpoints
 
     private static async Task RespondWithTopicAsync(ClusterRequest request, bool includeAuthorizedOperations = false)
     {
-        var topic = await request.Admin.DescribeTopicAsync(request.Topic, includeAuthorizedOperations, request.Cancellation);
+        var topic =
+            await request.Admin.DescribeTopicAsync(request.Topic, includeAuthorizedOperations, request.Cancellation);
         await request.RespondAsync(TopicData.Of(request.Cluster, request.ClusterId, topic), V3Json.Relaxed.TopicData);
     }
 
-    private static IReadOnlyList<int>[] OrderAssignmentsByPartition(IReadOnlyDictionary<int, IReadOnlyList<int>> assignments)
+    private static IReadOnlyList<int>[] OrderAssignmentsByPartition(
+        IReadOnlyDictionary<int, IReadOnlyList<int>> assignments)
     {
         var ordered = new IReadOnlyList<int>[assignments.Count];
         for (var partition = 0; partition < ordered.Length; partition++)

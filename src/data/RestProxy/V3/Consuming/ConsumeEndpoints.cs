@@ -24,7 +24,8 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long an array request first waits for its assignment, which takes a few seconds. Otherwise each response for a new group would be empty.
+    /// How long an array request first waits for its assignment, which takes a few seconds. Otherwise each response for
+    /// a new group would be empty.
     /// </summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
 
@@ -48,8 +49,12 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     {
         var read = ReadRequest.Parse(request);
         var recordWriter = new RecordText(
-            await upstream.GetCodecsAsync(request.Http), await upstream.GetSchemasAsync(request.Http), read.KeyFormat, read.ValueFormat);
-        var isStream = request.Http.Request.Headers.Accept.Any(accept => accept?.Contains(Events, StringComparison.OrdinalIgnoreCase) == true);
+            await upstream.GetCodecsAsync(request.Http),
+            await upstream.GetSchemasAsync(request.Http),
+            read.KeyFormat,
+            read.ValueFormat);
+        var isStream = request.Http.Request.Headers.Accept.Any(
+            accept => accept?.Contains(Events, StringComparison.OrdinalIgnoreCase) == true);
         await using var source = await RecordSource.OpenAsync(request, read, isStream, upstream.Options.Time);
         if (isStream)
         {
@@ -61,7 +66,8 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         }
     }
 
-    private static async Task StreamEventsAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
+    private static async Task StreamEventsAsync(
+        ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
     {
         var context = request.Http;
         var cancellation = request.Cancellation;
@@ -122,7 +128,8 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         return array.WrittenCount >= MaxArrayBytes || reservation.IsBufferFull;
     }
 
-    private async Task RespondWithArrayAsync(ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
+    private async Task RespondWithArrayAsync(
+        ClusterRequest request, ReadRequest read, RecordSource source, RecordText recordWriter)
     {
         var time = upstream.Options.Time;
         var requestStart = time.GetTimestamp();

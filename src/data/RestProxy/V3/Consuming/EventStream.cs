@@ -4,8 +4,12 @@ using System.Text;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>Writes records as server-sent events. The id of each event holds the next offsets of all partitions.</summary>
-/// <remarks>A client that does not read holds up its own stream: nothing is read from the cluster for it meanwhile.</remarks>
+/// <summary>
+/// Writes records as server-sent events. The id of each event holds the next offsets of all partitions.
+/// </summary>
+/// <remarks>
+/// A client that does not read holds up its own stream: nothing is read from the cluster for it meanwhile.
+/// </remarks>
 internal sealed class EventStream(PipeWriter output, RecordSource source, RecordText text)
 {
     private const int FlushBytes = 32 << 10;
@@ -30,7 +34,8 @@ internal sealed class EventStream(PipeWriter output, RecordSource source, Record
 
     /// <summary>Writes a comment, which shows the client and any proxies that the stream is alive.</summary>
     /// <remarks>
-    /// The id is sent too, so that a client that has received no record yet reconnects at its starting position. An id alone is not an event.
+    /// The id is sent too, so that a client that has received no record yet reconnects at its starting position. An id
+    /// alone is not an event.
     /// </remarks>
     public async Task WriteHeartbeatAsync(CancellationToken cancellation)
     {

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>The next offset of each partition as a string: <c>0:15,1:7</c>. It is the id of events, and clients can request it as a start.</summary>
+/// <summary>
+/// The next offset of each partition as a string: <c>0:15,1:7</c>. It is the id of events, and clients can request it
+/// as a start.
+/// </summary>
 internal static class Offsets
 {
     private const int MaxPartitions = 10_000;
@@ -35,7 +38,8 @@ internal static class Offsets
                 || !TryParseEntry(text.AsSpan(range), out var partition, out var offset)
                 || !offsets.TryAdd(partition, offset))
             {
-                throw V3Errors.BadRequest($"{name} is '{text}'. Offsets are written as partition:offset, with commas in between: 0:15,1:7.");
+                throw V3Errors.BadRequest(
+                    $"{name} is '{text}'. Offsets are written as partition:offset, with commas in between: 0:15,1:7.");
             }
         }
 

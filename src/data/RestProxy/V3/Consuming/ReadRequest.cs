@@ -10,7 +10,9 @@ namespace Milena.RestProxy.V3.Consuming;
 /// <param name="Seen">The offsets that a reconnecting client has reached; null for a new client.</param>
 /// <param name="Limit">The most records; null for no end.</param>
 /// <param name="Timeout">How long to wait for records; null where the client does not say.</param>
-/// <param name="KeyFormat">Null to detect the format of each record. The same applies to <paramref name="ValueFormat"/>.</param>
+/// <param name="KeyFormat">
+/// Null to detect the format of each record. The same applies to <paramref name="ValueFormat"/>.
+/// </param>
 internal sealed record ReadRequest(
     string? Group,
     IReadOnlyCollection<int>? Partitions,
@@ -109,7 +111,8 @@ internal sealed record ReadRequest(
         }
 
         return EmbeddedFormats.Find(text)
-            ?? throw V3Errors.BadRequest($"{name}={text} is unknown. Use AUTO, BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
+            ?? throw V3Errors.BadRequest(
+                $"{name}={text} is unknown. Use AUTO, BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
     }
 
     private static IReadOnlyCollection<int>? ParsePartitions(ClusterRequest request)

@@ -5,9 +5,9 @@ namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>Reads a topic for one request, and tracks the client's position.</summary>
 /// <remarks>
-/// As a group member, it commits a stream's records only some seconds after they were sent. If the client or its connection fails, the
-/// group reads the undelivered records again, and a reconnecting client continues where it was. An array is sent as a whole, and nothing of
-/// it is committed before that.
+/// As a group member, it commits a stream's records only some seconds after they were sent. If the client or its
+/// connection fails, the group reads the undelivered records again, and a reconnecting client continues where it was.
+/// An array is sent as a whole, and nothing of it is committed before that.
 /// </remarks>
 internal sealed class RecordSource : IAsyncDisposable
 {
@@ -16,7 +16,13 @@ internal sealed class RecordSource : IAsyncDisposable
 
     /// <summary>Limits what a slow client keeps in memory to this buffer and one fetch response.</summary>
     private static readonly ConsumerOptions Options =
-        new() { AutoCommitInterval = TimeSpan.Zero, MaxWaitingBytes = 1 << 20, MaxBytes = 1 << 20, MaxPartitionBytes = 256 << 10 };
+        new()
+        {
+            AutoCommitInterval = TimeSpan.Zero,
+            MaxWaitingBytes = 1 << 20,
+            MaxBytes = 1 << 20,
+            MaxPartitionBytes = 256 << 10,
+        };
 
     private readonly ClusterRequest _request;
     private readonly ReadRequest _read;
@@ -34,7 +40,8 @@ internal sealed class RecordSource : IAsyncDisposable
     private long _partitionsCheckedAt;
     private bool _isClosing;
 
-    private RecordSource(ClusterRequest request, ReadRequest read, bool isStream, SortedDictionary<int, long> offsets, TimeProvider time)
+    private RecordSource(
+        ClusterRequest request, ReadRequest read, bool isStream, SortedDictionary<int, long> offsets, TimeProvider time)
     {
         _request = request;
         _read = read;
@@ -61,14 +68,21 @@ internal sealed class RecordSource : IAsyncDisposable
     /// <param name="isStream">Whether records are sent one by one, and not together at the end.</param>
     /// <exception cref="ClientException">There is no such topic.</exception>
     /// <exception cref="RejectedException">It has no such partition.</exception>
-    public static async Task<RecordSource> OpenAsync(ClusterRequest request, ReadRequest read, bool isStream, TimeProvider time)
+    public static async Task<RecordSource> OpenAsync(
+        ClusterRequest request, ReadRequest read, bool isStream, TimeProvider time)
     {
         var topic = await request.Admin.DescribeTopicAsync(request.Topic, cancellation: request.Cancellation);
         if (read.Group is not null)
         {
             var member = new RecordSource(request, read, isStream, [], time);
             member._consumer.Subscribe(
-                [request.Topic], new RebalanceCallbacks { Assigned = member.OnPartitionsAssignedAsync, Revoked = member.OnPartitionsRevokedAsync, Lost = member.ForgetPartitionsAsync });
+                [request.Topic],
+                new RebalanceCallbacks
+                {
+                    Assigned = member.OnPartitionsAssignedAsync,
+                    Revoked = member.OnPartitionsRevokedAsync,
+                    Lost = member.ForgetPartitionsAsync,
+                });
             return member;
         }
 
@@ -83,14 +97,16 @@ internal sealed class RecordSource : IAsyncDisposable
 
         var offsets = await ResolveStartOffsetsAsync(request, read, partitions);
         var source = new RecordSource(request, read, isStream, offsets, time);
-        source._consumer.Assign(offsets.ToDictionary(offset => new TopicPartition(request.Topic, offset.Key), offset => offset.Value));
+        source._consumer.Assign(
+            offsets.ToDictionary(offset => new TopicPartition(request.Topic, offset.Key), offset => offset.Value));
         return source;
     }
 
     /// <summary>Returns the available records, waiting for the first if necessary.</summary>
     /// <returns>Empty after the timeout.</returns>
     /// <exception cref="ClientException">The topic, a partition or the group can no longer be read.</exception>
-    public async ValueTask<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> NextAsync(TimeSpan timeout, CancellationToken cancellation)
+    public async ValueTask<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> NextAsync(
+        TimeSpan timeout, CancellationToken cancellation)
     {
         await CommitIfDueAsync(cancellation);
         await AssignNewPartitionsIfDueAsync(cancellation);
@@ -121,7 +137,9 @@ internal sealed class RecordSource : IAsyncDisposable
         _nextOffsets[record.Partition] = record.Offset + 1;
     }
 
-    /// <summary>Commits all records that were sent. Call it when the client has received everything that it asked for.</summary>
+    /// <summary>
+    /// Commits all records that were sent. Call it when the client has received everything that it asked for.
+    /// </summary>
     public Task CompleteAsync(CancellationToken cancellation) => CommitOffsetsAsync(_nextOffsets, cancellation);
 
     public ValueTask DisposeAsync()
@@ -135,19 +153,23 @@ internal sealed class RecordSource : IAsyncDisposable
     {
         if ((read.Seen ?? read.Start.Offsets) is { } explicitOffsets)
         {
-            return new SortedDictionary<int, long>(partitions.ToDictionary(partition => partition, partition => explicitOffsets.GetValueOrDefault(partition)));
+            return new SortedDictionary<int, long>(
+                partitions.ToDictionary(
+                    partition => partition, partition => explicitOffsets.GetValueOrDefault(partition)));
         }
 
         var startOffsets = await ListOffsetsAsync(partitions, read.Start.Spec!.Value);
         // If no record has this time or a later one, start at the end of the partition.
         var unresolved = startOffsets.Where(pair => pair.Value is null).Select(pair => pair.Key).ToList();
         var endOffsets = unresolved.Count == 0 ? [] : await ListOffsetsAsync(unresolved, OffsetSpec.Latest);
-        return new SortedDictionary<int, long>(startOffsets.ToDictionary(pair => pair.Key, pair => pair.Value ?? endOffsets[pair.Key]!.Value));
+        return new SortedDictionary<int, long>(
+            startOffsets.ToDictionary(pair => pair.Key, pair => pair.Value ?? endOffsets[pair.Key]!.Value));
 
         async Task<Dictionary<int, long?>> ListOffsetsAsync(IEnumerable<int> partitionIds, OffsetSpec spec)
         {
             var offsets = await request.Admin.ListOffsetsAsync(
-                partitionIds.ToDictionary(partition => new TopicPartition(request.Topic, partition), _ => spec), cancellation: request.Cancellation);
+                partitionIds.ToDictionary(partition => new TopicPartition(request.Topic, partition), _ => spec),
+                cancellation: request.Cancellation);
             offsets.ThrowIfFailed();
             return offsets.Values.ToDictionary(offset => offset.Key.Partition, offset => offset.Value.Offset);
         }
@@ -165,7 +187,8 @@ internal sealed class RecordSource : IAsyncDisposable
 
     private async ValueTask AssignNewPartitionsIfDueAsync(CancellationToken cancellation)
     {
-        if (_read is { Group: null, Partitions: null } && _time.GetElapsedTime(_partitionsCheckedAt) >= PartitionDiscoveryInterval)
+        if (_read is { Group: null, Partitions: null }
+            && _time.GetElapsedTime(_partitionsCheckedAt) >= PartitionDiscoveryInterval)
         {
             var topic = await _request.Admin.DescribeTopicAsync(_request.Topic, cancellation: cancellation);
             _partitionsCheckedAt = _time.GetTimestamp();
@@ -187,7 +210,8 @@ internal sealed class RecordSource : IAsyncDisposable
         }
 
         var assignedOffsets = offsets.Where(offset => _nextOffsets.ContainsKey(offset.Key))
-            .ToDictionary(offset => new TopicPartition(_request.Topic, offset.Key), offset => new CommittedOffset(offset.Value));
+            .ToDictionary(
+                offset => new TopicPartition(_request.Topic, offset.Key), offset => new CommittedOffset(offset.Value));
         if (assignedOffsets.Count == 0)
         {
             return;
@@ -204,7 +228,8 @@ internal sealed class RecordSource : IAsyncDisposable
     }
 
     /// <summary>
-    /// Handles assigned partitions. If the client has read beyond the committed offset, reading continues at the client's position.
+    /// Handles assigned partitions. If the client has read beyond the committed offset, reading continues at the
+    /// client's position.
     /// </summary>
     private async Task OnPartitionsAssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
@@ -245,7 +270,8 @@ internal sealed class RecordSource : IAsyncDisposable
     {
         foreach (var partition in partitions)
         {
-            // Forget the offset: another member may read further, and a later commit from this one must not move the group back.
+            // Forget the offset: another member may read further, and a later commit from this one must not move the
+            // group back.
             _offsetsToCommit.Remove(partition.Partition);
             var hadOffset = _nextOffsets.Remove(partition.Partition, out var next);
             if (hadOffset && !_isStream)

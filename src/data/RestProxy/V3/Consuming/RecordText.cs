@@ -8,28 +8,40 @@ using Milena.Schemas;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>Writes records as JSON, in the shape in which they can be produced again. For one caller at a time.</summary>
-internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, EmbeddedFormat? keyFormat, EmbeddedFormat? valueFormat)
+/// <summary>
+/// Writes records as JSON, in the shape in which they can be produced again. For one caller at a time.
+/// </summary>
+internal sealed class RecordText(
+    RecordCodecs codecs, ISchemaRegistry schemas, EmbeddedFormat? keyFormat, EmbeddedFormat? valueFormat)
 {
     private const int MaxUnknownSchemas = 1000;
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
     private static readonly SearchValues<byte> ControlCharacters = SearchValues.Create(
         [.. Enumerable.Range(0, ' ').Except(['\t', '\r', '\n']).Select(code => (byte)code)]);
 
     private readonly ArrayBufferWriter<byte> _data = new();
 
-    /// <summary>Ids that the registry does not know. They are remembered so that it is not asked again for each record.</summary>
+    /// <summary>
+    /// Ids that the registry does not know. They are remembered so that it is not asked again for each record.
+    /// </summary>
     private readonly HashSet<int> _unknownSchemaIds = [];
 
     /// <summary>Writes a record as one JSON object without line breaks.</summary>
-    public async ValueTask WriteAsync(ConsumedRecord<byte[], byte[]> record, IBufferWriter<byte> to, CancellationToken cancellation)
+    public async ValueTask WriteAsync(
+        ConsumedRecord<byte[], byte[]> record, IBufferWriter<byte> to, CancellationToken cancellation)
     {
         await using var json = new Utf8JsonWriter(to, Options);
         json.WriteStartObject();
         json.WriteNumber("partition_id"u8, record.Partition);
         json.WriteNumber("offset"u8, record.Offset);
-        json.WriteString("timestamp"u8, record.Timestamp.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture));
+        json.WriteString(
+            "timestamp"u8,
+            record.Timestamp.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture));
         json.WriteStartArray("headers"u8);
         foreach (var (name, value) in record.Headers)
         {
@@ -98,7 +110,8 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
     }
 
     /// <summary>The formats to try, in order.</summary>
-    private static EmbeddedFormat[] GetCandidateFormats(EmbeddedFormat? requestedFormat, RegisteredSchema? schema, byte[] data)
+    private static EmbeddedFormat[] GetCandidateFormats(
+        EmbeddedFormat? requestedFormat, RegisteredSchema? schema, byte[] data)
     {
         if (requestedFormat is { } format)
         {
@@ -117,7 +130,11 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
 
     /// <returns>What is wrong with the data; null if it was written.</returns>
     private async ValueTask<string?> TryWriteDataAsync(
-        EmbeddedFormat format, KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+        EmbeddedFormat format,
+        KeyOrValue part,
+        byte[] data,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        CancellationToken cancellation)
     {
         _data.ResetWrittenCount();
         await using var json = new Utf8JsonWriter(_data, Options);
@@ -132,7 +149,8 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
         }
     }
 
-    private static void WriteDataObject(Utf8JsonWriter json, EmbeddedFormat format, int? schemaId, ReadOnlySpan<byte> data, string? problem)
+    private static void WriteDataObject(
+        Utf8JsonWriter json, EmbeddedFormat format, int? schemaId, ReadOnlySpan<byte> data, string? problem)
     {
         json.WriteStartObject();
         json.WriteString("type"u8, format.Name);
@@ -159,9 +177,14 @@ internal sealed class RecordText(RecordCodecs codecs, ISchemaRegistry schemas, E
         json.WriteEndObject();
     }
 
-    /// <returns>Null where the data was written without a schema, or with one that the registry does not give.</returns>
+    /// <returns>
+    /// Null where the data was written without a schema, or with one that the registry does not give.
+    /// </returns>
     private async ValueTask<RegisteredSchema?> FindSchemaAsync(
-        KeyOrValue part, byte[] data, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, CancellationToken cancellation)
+        KeyOrValue part,
+        byte[] data,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        CancellationToken cancellation)
     {
         var name = part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         var header = headers.LastOrDefault(header => header.Key == name).Value;

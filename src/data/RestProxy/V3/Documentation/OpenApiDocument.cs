@@ -7,7 +7,9 @@ using Milena.RestProxy.V2;
 
 namespace Milena.RestProxy.V3.Documentation;
 
-/// <summary>Builds the OpenAPI document from the mapped routes and the types of their bodies, so that it always matches them.</summary>
+/// <summary>
+/// Builds the OpenAPI document from the mapped routes and the types of their bodies, so that it always matches them.
+/// </summary>
 internal sealed class OpenApiDocument
 {
     private const string Json = "application/json";
@@ -21,7 +23,11 @@ internal sealed class OpenApiDocument
             ["type"] = "object",
             ["required"] = new JsonArray("error_code", "message"),
             ["properties"] =
-                new JsonObject { ["error_code"] = new JsonObject { ["type"] = "integer" }, ["message"] = new JsonObject { ["type"] = "string" } },
+                new JsonObject
+                {
+                    ["error_code"] = new JsonObject { ["type"] = "integer" },
+                    ["message"] = new JsonObject { ["type"] = "string" },
+                },
         },
     };
 
@@ -87,7 +93,11 @@ internal sealed class OpenApiDocument
         };
         if (doc.Body is { } body)
         {
-            operation["requestBody"] = new JsonObject { ["required"] = true, ["content"] = DescribeContent(body, types) };
+            operation["requestBody"] = new JsonObject
+            {
+                ["required"] = true,
+                ["content"] = DescribeContent(body, types),
+            };
         }
 
         operation["responses"] = new JsonObject
@@ -96,7 +106,10 @@ internal sealed class OpenApiDocument
             ["default"] = new JsonObject
             {
                 ["description"] = "An error.",
-                ["content"] = new JsonObject { [Json] = new JsonObject { ["schema"] = CreateSchemaReference(ErrorSchema) } }
+                ["content"] = new JsonObject
+                {
+                    [Json] = new JsonObject { ["schema"] = CreateSchemaReference(ErrorSchema) },
+                }
             },
         };
         return operation;
@@ -126,10 +139,17 @@ internal sealed class OpenApiDocument
     private static JsonObject DescribeParameter(QueryParameter parameter, string place) =>
         DescribeParameter(parameter.Name, place, parameter.Description, parameter.Type, parameter.IsRequired);
 
-    private static JsonObject DescribeParameter(string name, string place, string description, string type, bool isRequired)
+    private static JsonObject DescribeParameter(
+        string name, string place, string description, string type, bool isRequired)
     {
         var parameter =
-            new JsonObject { ["name"] = name, ["in"] = place, ["required"] = isRequired, ["schema"] = new JsonObject { ["type"] = type } };
+            new JsonObject
+            {
+                ["name"] = name,
+                ["in"] = place,
+                ["required"] = isRequired,
+                ["schema"] = new JsonObject { ["type"] = type },
+            };
         if (description.Length > 0)
         {
             parameter["description"] = description;
@@ -154,13 +174,15 @@ internal sealed class OpenApiDocument
         var name = GetSchemaName(type);
         if (!_schemas.ContainsKey(name))
         {
-            _schemas[name] = (V2Json.Relaxed.GetTypeInfo(type) ?? V3Json.Relaxed.GetTypeInfo(type)!).GetJsonSchemaAsNode();
+            _schemas[name] = (V2Json.Relaxed.GetTypeInfo(type) ?? V3Json.Relaxed.GetTypeInfo(type)!)
+                .GetJsonSchemaAsNode();
         }
 
         return CreateSchemaReference(name);
     }
 
-    private static JsonObject CreateSchemaReference(string schema) => new() { ["$ref"] = $"#/components/schemas/{schema}" };
+    private static JsonObject CreateSchemaReference(string schema) =>
+        new() { ["$ref"] = $"#/components/schemas/{schema}" };
 
     private static string GetSchemaName(Type type)
     {

@@ -22,11 +22,13 @@ internal static class AppendBody
             record.Read(json);
             if (record.Key.IsGiven || record.Partition is not null)
             {
-                throw V3Errors.BadRequest("Bad Request: the URL names the key, so a record has neither key nor partition_id.");
+                throw V3Errors.BadRequest(
+                    "Bad Request: the URL names the key, so a record has neither key nor partition_id.");
             }
 
             value.ResetWrittenCount();
-            var writer = await record.Value.FindWriterAsync(codecs, request.Topic, KeyOrValue.Value, request.Cancellation);
+            var writer =
+                await record.Value.FindWriterAsync(codecs, request.Topic, KeyOrValue.Value, request.Cancellation);
             var hasValue = record.Value.Write(writer, value);
             var valueBytes = hasValue ? value.WrittenSpan.ToArray() : null;
             records.Add(new KeyRecord<byte[]>(valueBytes, record.Headers, record.Timestamp));
@@ -56,7 +58,8 @@ internal static class AppendBody
             {
                 if (records.Count == KeyIndexes.MaxRecordsPerAppend)
                 {
-                    throw V3Errors.BadRequest($"The append has too many records. The limit is {KeyIndexes.MaxRecordsPerAppend}.");
+                    throw V3Errors.BadRequest(
+                        $"The append has too many records. The limit is {KeyIndexes.MaxRecordsPerAppend}.");
                 }
 
                 var start = (int)reader.TokenStartIndex;
@@ -88,5 +91,6 @@ internal static class AppendBody
         reader.TokenType == JsonTokenType.EndArray && !reader.Read();
 
     private static RejectedException CreateShapeError() =>
-        V3Errors.InvalidPayload("""Send a record such as {"value":{"type":"STRING","data":"hello"}}, or an array of records.""");
+        V3Errors.InvalidPayload(
+            """Send a record such as {"value":{"type":"STRING","data":"hello"}}, or an array of records.""");
 }

@@ -8,7 +8,9 @@ using Milena.RestProxy.V3.Producing;
 
 namespace Milena.RestProxy.V3.Keys;
 
-/// <summary>Reads and appends the records of one key, in topics with a key index. The key's version is the entity tag.</summary>
+/// <summary>
+/// Reads and appends the records of one key, in topics with a key index. The key's version is the entity tag.
+/// </summary>
 internal sealed class KeyEndpoints(Upstream upstream)
 {
     private const string Path = "/topics/{topic_name}/records:by-key";
@@ -18,7 +20,8 @@ internal sealed class KeyEndpoints(Upstream upstream)
     private const int DefaultLimit = 500;
     private const int MaxLimit = 10_000;
 
-    private static readonly QueryParameter IfMatch = new("If-Match", "The version that the key must have, in quotes. Otherwise the status is 412.");
+    private static readonly QueryParameter IfMatch =
+        new("If-Match", "The version that the key must have, in quotes. Otherwise the status is 412.");
 
     private static readonly QueryParameter[] ReadParameters =
     [
@@ -30,24 +33,36 @@ internal sealed class KeyEndpoints(Upstream upstream)
 
     public void Map(ClusterRoutes routes)
     {
-        routes.Get(Path, ReadKeyRecordsAsync, new RouteDoc("Reads a key's version and records through the key index. The next page begins at next_version.")
-        {
-            Query = ReadParameters,
-            Headers = [IfMatch, new("If-None-Match", "Versions in quotes. If the key has one of them, the status is 304.")],
-            Response = typeof(KeyRecordsData),
-        });
-        routes.Post(Path, AppendKeyRecordsAsync, new RouteDoc("Appends a record or an array of records to a key, all or none, if it has the expected version.")
-        {
-            Query = KeyParameter.Parameters,
-            Headers =
-            [
-                IfMatch,
-                new("If-None-Match", "With *, the key must have no record."),
-                new(Preconditions.IdempotencyKey, "If the key has an append with this id, its version is returned and nothing is appended."),
-            ],
-            Body = typeof(ProduceRecordRequest),
-            Response = typeof(KeyVersionData),
-        });
+        routes.Get(
+            Path,
+            ReadKeyRecordsAsync,
+            new RouteDoc(
+                "Reads a key's version and records through the key index. The next page begins at next_version.")
+            {
+                Query = ReadParameters,
+                Headers =
+                [
+                    IfMatch,
+                    new("If-None-Match", "Versions in quotes. If the key has one of them, the status is 304."),
+                ],
+                Response = typeof(KeyRecordsData),
+            });
+        routes.Post(
+            Path,
+            AppendKeyRecordsAsync,
+            new RouteDoc(
+                "Appends a record or an array of records to a key, all or none, if it has the expected version.")
+            {
+                Query = KeyParameter.Parameters,
+                Headers =
+                [
+                    IfMatch,
+                    new("If-None-Match", "With *, the key must have no record."),
+                    new(Preconditions.IdempotencyKey, "If the key has an append with this id, its version is returned and nothing is appended."),
+                ],
+                Body = typeof(ProduceRecordRequest),
+                Response = typeof(KeyVersionData),
+            });
     }
 
     private async Task ReadKeyRecordsAsync(ClusterRequest request)
@@ -56,14 +71,17 @@ internal sealed class KeyEndpoints(Upstream upstream)
         var http = request.Http;
         var expectedVersion = Preconditions.ParseIfMatch(http.Request);
         var codecs = await upstream.GetCodecsAsync(http);
-        var valueFormat = ReadRequest.ParseFormat(ReadRequest.ValueFormatName, request.GetQueryValue(ReadRequest.ValueFormatName));
-        var recordWriter = new RecordText(codecs, await upstream.GetSchemasAsync(http), KeyParameter.GetKeyFormat(request), valueFormat);
+        var valueFormat = ReadRequest.ParseFormat(
+            ReadRequest.ValueFormatName, request.GetQueryValue(ReadRequest.ValueFormatName));
+        var recordWriter = new RecordText(
+            codecs, await upstream.GetSchemasAsync(http), KeyParameter.GetKeyFormat(request), valueFormat);
         var page = await ReadPageAsync(request, await KeyParameter.ReadAsync(request, codecs));
         http.Response.Headers.ETag = Preconditions.FormatEntityTag(page.Version);
         http.Response.Headers.CacheControl = "no-cache";
         if (expectedVersion is not null && expectedVersion != page.Version)
         {
-            await RespondConflictAsync(request, $"The key has version {page.Version}, and If-Match names {expectedVersion}.", page.Version);
+            await RespondConflictAsync(
+                request, $"The key has version {page.Version}, and If-Match names {expectedVersion}.", page.Version);
         }
         else if (Preconditions.IsUnchanged(http.Request, page.Version))
         {
@@ -99,7 +117,9 @@ internal sealed class KeyEndpoints(Upstream upstream)
 
     private static Task<KeyPage<byte[], byte[]>> ReadPageAsync(ClusterRequest request, byte[] key)
     {
-        var limit = request.GetQueryValue(Limit) is { } count ? (int)ReadRequest.ParseNumber(Limit, count, MaxLimit) : DefaultLimit;
+        var limit = request.GetQueryValue(Limit) is { } count
+            ? (int)ReadRequest.ParseNumber(Limit, count, MaxLimit)
+            : DefaultLimit;
         var from = request.GetQueryValue(From) ?? "0";
         var keys = request.Client.Keys;
         if (from == Latest && limit > 0)
@@ -113,10 +133,12 @@ internal sealed class KeyEndpoints(Upstream upstream)
             throw V3Errors.BadRequest($"{From}={from} is neither a version from 0 on nor {Latest}.");
         }
 
-        return keys.ReadPageAsync<byte[], byte[]>(request.Topic, key, version, limit, cancellation: request.Cancellation);
+        return keys.ReadPageAsync<byte[], byte[]>(
+            request.Topic, key, version, limit, cancellation: request.Cancellation);
     }
 
-    private static async Task RespondPageAsync(ClusterRequest request, KeyPage<byte[], byte[]> page, RecordText recordWriter)
+    private static async Task RespondPageAsync(
+        ClusterRequest request, KeyPage<byte[], byte[]> page, RecordText recordWriter)
     {
         using var reservation = RequestMemory.Of(request.Http).Budget.Open("The response");
         var json = new ArrayBufferWriter<byte>();
@@ -144,11 +166,13 @@ internal sealed class KeyEndpoints(Upstream upstream)
         WriteJsonFragment($"],\"next_version\":{(object?)nextVersion ?? "null"}}}");
         await request.Http.WriteAsync(json.WrittenMemory);
 
-        void WriteJsonFragment(FormattableString part) => Encoding.UTF8.GetBytes(FormattableString.Invariant(part), json);
+        void WriteJsonFragment(FormattableString part) =>
+            Encoding.UTF8.GetBytes(FormattableString.Invariant(part), json);
     }
 
-    private static Task RespondConflictAsync(ClusterRequest request, string message, long version) => request.RespondAsync(
-        new VersionConflictData(StatusCodes.Status412PreconditionFailed, message, version),
-        V3Json.Relaxed.VersionConflictData,
-        StatusCodes.Status412PreconditionFailed);
+    private static Task RespondConflictAsync(ClusterRequest request, string message, long version) =>
+        request.RespondAsync(
+            new VersionConflictData(StatusCodes.Status412PreconditionFailed, message, version),
+            V3Json.Relaxed.VersionConflictData,
+            StatusCodes.Status412PreconditionFailed);
 }

@@ -12,7 +12,9 @@ using Milena.RestProxy.V3.Documentation;
 namespace Milena.RestProxy.V3.Keys;
 
 /// <summary>Reads the key that a request names.</summary>
-/// <remarks>It is in the query, because clients and proxies remove empty segments, <c>.</c> and <c>..</c> from a path.</remarks>
+/// <remarks>
+/// It is in the query, because clients and proxies remove empty segments, <c>.</c> and <c>..</c> from a path.
+/// </remarks>
 internal static class KeyParameter
 {
     private const string Name = "key";
@@ -33,7 +35,9 @@ internal static class KeyParameter
     {
         var rawKey = ReadRawKey(request);
         var format = GetKeyFormat(request);
-        var id = request.GetQueryValue(SchemaId) is { } text ? (int?)ReadRequest.ParseNumber(SchemaId, text, int.MaxValue) : null;
+        var id = request.GetQueryValue(SchemaId) is { } text
+            ? (int?)ReadRequest.ParseNumber(SchemaId, text, int.MaxValue)
+            : null;
         if (id is not null && format is not { HasSchema: true })
         {
             throw V3Errors.BadRequest($"{SchemaId} needs {ReadRequest.KeyFormatName}=AVRO, JSONSCHEMA or PROTOBUF.");
@@ -52,7 +56,10 @@ internal static class KeyParameter
         }
     }
 
-    /// <summary>The decoded query cannot be used: it keeps escapes that are no UTF-8, so <c>%FF</c> and <c>%25FF</c> would be one key.</summary>
+    /// <summary>
+    /// The decoded query cannot be used: it keeps escapes that are no UTF-8, so <c>%FF</c> and <c>%25FF</c> would be
+    /// one key.
+    /// </summary>
     private static byte[] ReadRawKey(ClusterRequest request)
     {
         var keys = new List<byte[]>();
@@ -98,7 +105,8 @@ internal static class KeyParameter
             var key = new ArrayBufferWriter<byte>();
             if (!writer.Write(json.RootElement, key))
             {
-                throw DataErrors.Malformed(KeyOrValue.Key, "It is null, and records without a key are not in the index.");
+                throw DataErrors.Malformed(
+                    KeyOrValue.Key, "It is null, and records without a key are not in the index.");
             }
 
             return key.WrittenSpan.ToArray();

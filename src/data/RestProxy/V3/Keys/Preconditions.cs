@@ -11,7 +11,9 @@ internal static class Preconditions
 
     public static string FormatEntityTag(long version) => string.Create(CultureInfo.InvariantCulture, $"\"{version}\"");
 
-    /// <summary>The version that an append expects. It is <see cref="KeyVersion.Any"/> only if the request has neither header.</summary>
+    /// <summary>
+    /// The version that an append expects. It is <see cref="KeyVersion.Any"/> only if the request has neither header.
+    /// </summary>
     /// <exception cref="RejectedException">The headers do not name exactly one version.</exception>
     public static long GetExpectedVersion(HttpRequest request)
     {
@@ -36,15 +38,20 @@ internal static class Preconditions
     }
 
     /// <returns>Null if the request has no such header.</returns>
-    /// <exception cref="RejectedException">It is not one tag that <see cref="FormatEntityTag"/> can have written.</exception>
+    /// <exception cref="RejectedException">
+    /// It is not one tag that <see cref="FormatEntityTag"/> can have written.
+    /// </exception>
     public static long? ParseIfMatch(HttpRequest request) => request.Headers.IfMatch switch
     {
         [] => null,
         [var tag] when TryParseEntityTag(tag, out var version) => version,
-        _ => throw V3Errors.BadRequest("""If-Match takes one version in quotes, as ETag gives it: If-Match: "7". It takes no list, W/ or *."""),
+        _ => throw V3Errors.BadRequest(
+            """If-Match takes one version in quotes, as ETag gives it: If-Match: "7". It takes no list, W/ or *."""),
     };
 
-    /// <summary>Whether the client of a read has this version. A header that cannot be parsed matches nothing.</summary>
+    /// <summary>
+    /// Whether the client of a read has this version. A header that cannot be parsed matches nothing.
+    /// </summary>
     public static bool IsUnchanged(HttpRequest request, long version) =>
         request.GetTypedHeaders().IfNoneMatch.Any(known => known.Tag == "*" || known.Tag == FormatEntityTag(version));
 

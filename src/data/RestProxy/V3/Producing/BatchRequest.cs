@@ -10,14 +10,16 @@ internal static partial class BatchRequest
 
     /// <returns>The JSON of each record, by its id.</returns>
     /// <exception cref="RejectedException">The body is not a batch, or an id is missing or duplicated.</exception>
-    public static async Task<IReadOnlyList<(string Id, ReadOnlyMemory<byte> Json)>> ReadAsync(Stream body, CancellationToken cancellation)
+    public static async Task<IReadOnlyList<(string Id, ReadOnlyMemory<byte> Json)>> ReadAsync(
+        Stream body, CancellationToken cancellation)
     {
         using var buffer = new MemoryStream();
         await body.CopyToAsync(buffer, cancellation);
         var json = buffer.GetBuffer().AsMemory(0, (int)buffer.Length);
         if (json.IsEmpty)
         {
-            throw new RejectedException(InvalidBatchCode, "The request has no body. Send the records as JSON in 'entries'.");
+            throw new RejectedException(
+                InvalidBatchCode, "The request has no body. Send the records as JSON in 'entries'.");
         }
 
         var entries = SplitEntries(json);
@@ -34,7 +36,8 @@ internal static partial class BatchRequest
             record.Read(entry, isInBatch: true);
             if (record.Id is not { } id || !Id().IsMatch(id))
             {
-                throw new RejectedException(InvalidBatchCode, "The id of an entry takes 1 to 80 letters, digits, '-' and '_'.");
+                throw new RejectedException(
+                    InvalidBatchCode, "The id of an entry takes 1 to 80 letters, digits, '-' and '_'.");
             }
 
             if (!ids.Add(id))
@@ -89,7 +92,8 @@ internal static partial class BatchRequest
             throw V3Errors.BadRequest($"Bad Request: {e.Message}", e);
         }
 
-        throw V3Errors.BadRequest("""Bad Request: a batch is an object such as {"entries":[{"id":"1","value":{"type":"STRING","data":"hello"}}]}.""");
+        throw V3Errors.BadRequest(
+            """Bad Request: a batch is an object such as {"entries":[{"id":"1","value":{"type":"STRING","data":"hello"}}]}.""");
     }
 
     [GeneratedRegex(@"\A[0-9a-zA-Z_-]{1,80}\z")]

@@ -5,7 +5,8 @@ namespace Milena.RestProxy.V3.Producing;
 /// <summary>Writes the results of a batch: first the successes, then the failures.</summary>
 internal static class BatchResponse
 {
-    public static async Task<ReadOnlyMemory<byte>> WriteAsync(IReadOnlyList<(string Id, SentRecord Record)> sent, ResponseText text)
+    public static async Task<ReadOnlyMemory<byte>> WriteAsync(
+        IReadOnlyList<(string Id, SentRecord Record)> sent, ResponseText text)
     {
         var successes = new ArrayBufferWriter<byte>();
         var failures = new ArrayBufferWriter<byte>();

@@ -44,7 +44,8 @@ internal sealed class DataRequest
 
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            throw V3Errors.BadRequest("""Bad Request: a key or value is an object, such as {"type":"STRING","data":"hello"}.""");
+            throw V3Errors.BadRequest(
+                """Bad Request: a key or value is an object, such as {"type":"STRING","data":"hello"}.""");
         }
 
         IsGiven = true;
@@ -71,7 +72,8 @@ internal sealed class DataRequest
     }
 
     /// <returns>Null if the record has no such part.</returns>
-    public ValueTask<DataWriter?> FindWriterAsync(RecordCodecs codecs, string topic, KeyOrValue part, CancellationToken cancellation)
+    public ValueTask<DataWriter?> FindWriterAsync(
+        RecordCodecs codecs, string topic, KeyOrValue part, CancellationToken cancellation)
     {
         if (!IsGiven)
         {
@@ -137,7 +139,8 @@ internal sealed class DataRequest
         }
 
         return EmbeddedFormats.Find(name)
-            ?? throw V3Errors.BadRequest($"Bad Request: there is no type {name}. Use BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
+            ?? throw V3Errors.BadRequest(
+                $"Bad Request: there is no type {name}. Use BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF.");
     }
 
     private void ReadSchemaProperty(ref Utf8JsonReader reader)

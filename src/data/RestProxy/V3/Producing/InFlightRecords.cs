@@ -4,11 +4,15 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>The records of one request that are sent and not acknowledged yet, in their order. One task adds them, another takes them out.</summary>
+/// <summary>
+/// The records of one request that are sent and not acknowledged yet, in their order. One task adds them, another takes
+/// them out.
+/// </summary>
 internal sealed class InFlightRecords(MemoryReservation reservation)
 {
     /// <summary>
-    /// Bytes of keys and values, and <see cref="RecordCost"/> for each record. Enough for several batches on the way to each partition.
+    /// Bytes of keys and values, and <see cref="RecordCost"/> for each record. Enough for several batches on the way to
+    /// each partition.
     /// </summary>
     private const long Capacity = 4 << 20;
 

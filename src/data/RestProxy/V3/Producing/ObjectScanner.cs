@@ -3,7 +3,8 @@ using System.Buffers;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>
-/// Finds the end of a JSON object that arrives in pieces. It tracks only braces and strings; the parser validates the object later.
+/// Finds the end of a JSON object that arrives in pieces. It tracks only braces and strings; the parser validates the
+/// object later.
 /// </summary>
 internal struct ObjectScanner
 {

@@ -4,11 +4,15 @@ namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>The JSON objects of a body, one after the other, with or without white space in between.</summary>
 /// <remarks>
-/// The bytes are copied once, into one buffer. So each object is contiguous, and little more than the current object is kept in memory.
+/// The bytes are copied once, into one buffer. So each object is contiguous, and little more than the current object is
+/// kept in memory.
 /// </remarks>
 internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposable
 {
-    /// <summary>A larger object is skipped. Brokers accept records up to 1 MiB by default, and base64 adds a third for binary ones.</summary>
+    /// <summary>
+    /// A larger object is skipped. Brokers accept records up to 1 MiB by default, and base64 adds a third for binary
+    /// ones.
+    /// </summary>
     public const int MaxObjectBytes = 4 << 20;
 
     private const int FirstBufferBytes = 64 << 10;

@@ -5,7 +5,10 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Turns JSON into the bytes of keys and values without a schema, straight from the request: no document is built for a record.</summary>
+/// <summary>
+/// Turns JSON into the bytes of keys and values without a schema, straight from the request: no document is built for a
+/// record.
+/// </summary>
 internal static class PlainWriter
 {
     /// <param name="json">One valid JSON value, in valid UTF-8.</param>

@@ -6,16 +6,19 @@ using Milena.RestProxy.V3.Documentation;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Writes a stream of records, and responds with a stream: each record has its response, in the order of the request.</summary>
+/// <summary>
+/// Writes a stream of records, and responds with a stream: each record has its response, in the order of the request.
+/// </summary>
 /// <remarks>
-/// One task reads the body and sends records, a second waits until they are written, and a third writes the responses to the client. So many records
-/// are in flight at once, and a client may send all of them before it reads a response. A short body that has arrived whole needs only one task.
+/// One task reads the body and sends records, a second waits until they are written, and a third writes the responses
+/// to the client. So many records are in flight at once, and a client may send all of them before it reads a response.
+/// A short body that has arrived whole needs only one task.
 /// </remarks>
 internal sealed class ProduceEndpoints(Upstream upstream)
 {
     /// <summary>
-    /// The buffer for the responses of a client that reads only after it has sent everything: about 300,000 responses for a single
-    /// client, and fewer each for many.
+    /// The buffer for the responses of a client that reads only after it has sent everything: about 300,000 responses
+    /// for a single client, and fewer each for many.
     /// </summary>
     /// <remarks>When it is full, the proxy stops reading the request until the client reads responses.</remarks>
     private const int MaxResponseBufferBytes = 64 << 20;
@@ -39,7 +42,9 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 
     private const int MaxKnownPaths = 10_000;
 
-    /// <summary>The paths that have named this cluster and an existing topic. Only requests without schemas use these texts.</summary>
+    /// <summary>
+    /// The paths that have named this cluster and an existing topic. Only requests without schemas use these texts.
+    /// </summary>
     private readonly BoundedCache<string, ResponseText> _knownPaths = new(MaxKnownPaths);
 
     private readonly TopicCheck _topics = new();
@@ -85,7 +90,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             return false;
         }
 
-        var sender = new RecordSender(producer, codecs, text.Topic, exists: true, upstream.Options, CancellationToken.None);
+        var sender =
+            new RecordSender(producer, codecs, text.Topic, exists: true, upstream.Options, CancellationToken.None);
         var response = new ArrayBufferWriter<byte>(ResponseBytes);
         await upstream.NextRound;
         var record = await sender.SendAsync(request);
@@ -104,7 +110,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             throw V3Errors.InvalidPayload("The request has no body. Send a record as a JSON object.");
         }
 
-        var sender = await OpenSenderAsync(request, isLong: context.Request.ContentLength is null or > LingerThresholdBytes);
+        var sender =
+            await OpenSenderAsync(request, isLong: context.Request.ContentLength is null or > LingerThresholdBytes);
         if (sender.TopicExists && !_knownPaths.TryGet(context.Request.Path.Value!, out _))
         {
             _knownPaths.Add(context.Request.Path.Value!, new ResponseText(request.ClusterId, request.Topic), cost: 1);
@@ -123,7 +130,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
     }
 
-    private static async Task ProduceShortBodyAsync(HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
+    private static async Task ProduceShortBodyAsync(
+        HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
     {
         var records = new List<SentRecord>(capacity: 1);
         await ReadAndSendRecordsAsync(
@@ -145,7 +153,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         await context.Response.Body.WriteAsync(responses.WrittenMemory, context.RequestAborted);
     }
 
-    private async Task ProduceStreamAsync(HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
+    private async Task ProduceStreamAsync(
+        HttpContext context, ObjectStream objects, RecordSender sender, ResponseText text)
     {
         var budget = RequestMemory.Of(context).Budget;
         using var reservation = budget.Open("The request");
@@ -195,20 +204,23 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     }
 
     /// <param name="isLong">
-    /// Whether many records may come. They then linger a few milliseconds to form larger batches. Short requests do not, because
-    /// their clients are waiting.
+    /// Whether many records may come. They then linger a few milliseconds to form larger batches. Short requests do
+    /// not, because their clients are waiting.
     /// </param>
     private async ValueTask<RecordSender> OpenSenderAsync(ClusterRequest request, bool isLong)
     {
         var context = request.Http;
-        var producer = isLong ? await upstream.GetLingeringProducerAsync(context) : await upstream.GetProducerAsync(context);
+        var producer = isLong
+            ? await upstream.GetLingeringProducerAsync(context)
+            : await upstream.GetProducerAsync(context);
         var codecs = await upstream.GetCodecsAsync(context);
         var metadataProducer = await upstream.GetProducerAsync(context);
         var exists = await _topics.ExistsAsync(request.Admin, metadataProducer, request.Topic, request.Cancellation);
         return new RecordSender(producer, codecs, request.Topic, exists, upstream.Options, request.Cancellation);
     }
 
-    private static async Task ReadAndSendRecordsAsync(ObjectStream objects, RecordSender sender, Func<SentRecord, ValueTask> onSent, CancellationToken cancellation)
+    private static async Task ReadAndSendRecordsAsync(
+        ObjectStream objects, RecordSender sender, Func<SentRecord, ValueTask> onSent, CancellationToken cancellation)
     {
         var request = new RecordRequest();
         while (true)
@@ -234,7 +246,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         }
     }
 
-    private static async Task WriteResponsesInOrderAsync(InFlightRecords records, PipeWriter responses, ResponseText text)
+    private static async Task WriteResponsesInOrderAsync(
+        InFlightRecords records, PipeWriter responses, ResponseText text)
     {
         while (await records.WaitAsync())
         {
@@ -255,7 +268,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
         await responses.CompleteAsync();
     }
 
-    private static async ValueTask WriteResponseAsync(SentRecord record, IBufferWriter<byte> responses, ResponseText text)
+    private static async ValueTask WriteResponseAsync(
+        SentRecord record, IBufferWriter<byte> responses, ResponseText text)
     {
         try
         {

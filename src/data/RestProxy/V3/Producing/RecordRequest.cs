@@ -23,7 +23,10 @@ internal sealed class RecordRequest
 
     public DataRequest Value { get; } = new();
 
-    /// <returns>Null unless the body is exactly one valid record. <see cref="ObjectStream"/> reads the others, and reports their errors.</returns>
+    /// <returns>
+    /// Null unless the body is exactly one valid record. <see cref="ObjectStream"/> reads the others, and reports their
+    /// errors.
+    /// </returns>
     public static RecordRequest? TryReadSingle(ReadOnlyMemory<byte> body)
     {
         var json = body.Trim(" \t\r\n"u8);
@@ -122,9 +125,13 @@ internal sealed class RecordRequest
         JsonTokenType.Null => null,
         JsonTokenType.String when reader.TryGetDateTimeOffset(out var time) && time >= DateTimeOffset.UnixEpoch => time,
         // Confluent's proxy reads numbers too: seconds, with a fraction.
-        JsonTokenType.Number when reader.TryGetDecimal(out var seconds) && seconds >= 0 && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds() =>
+        JsonTokenType.Number
+            when reader.TryGetDecimal(out var seconds)
+                && seconds >= 0
+                && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds() =>
             DateTimeOffset.FromUnixTimeMilliseconds((long)(seconds * 1000)),
-        _ => throw V3Errors.BadRequest("Bad Request: the timestamp is a time since 1970, such as 2021-02-05T19:14:42Z."),
+        _ => throw V3Errors.BadRequest(
+            "Bad Request: the timestamp is a time since 1970, such as 2021-02-05T19:14:42Z."),
     };
 
     private void ReadHeaders(ref Utf8JsonReader reader)
@@ -190,5 +197,6 @@ internal sealed class RecordRequest
     }
 
     private static RejectedException CreateInvalidHeadersError() =>
-        V3Errors.BadRequest("""Bad Request: headers are a list of objects such as {"name":"a","value":"Yg=="}, whose values are in base64.""");
+        V3Errors.BadRequest(
+            """Bad Request: headers are a list of objects such as {"name":"a","value":"Yg=="}, whose values are in base64.""");
 }

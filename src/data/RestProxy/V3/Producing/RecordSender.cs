@@ -4,9 +4,16 @@ using Milena.RestProxy.Records;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>Writes the records of one request to its topic. For one caller at a time.</summary>
-/// <param name="exists">Whether the topic is known to exist. Otherwise brokers may create it, and the first record waits for that.</param>
+/// <param name="exists">
+/// Whether the topic is known to exist. Otherwise brokers may create it, and the first record waits for that.
+/// </param>
 internal sealed class RecordSender(
-    Producer producer, RecordCodecs codecs, string topic, bool exists, RestOptions options, CancellationToken cancellation)
+    Producer producer,
+    RecordCodecs codecs,
+    string topic,
+    bool exists,
+    RestOptions options,
+    CancellationToken cancellation)
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();
     private bool _topicExists = exists;
@@ -34,8 +41,14 @@ internal sealed class RecordSender(
                 await WaitForTopicAsync();
             }
 
-            var sending = producer.SendAsync(topic, key, value, SentBytes.Serde, SentBytes.Serde, request.Headers, request.Partition, timestamp);
-            return new SentRecord(sending, timestamp, new SentPart(keyWriter, keyBytes), new SentPart(valueWriter, written.Length - keyBytes), null);
+            var sending = producer.SendAsync(
+                topic, key, value, SentBytes.Serde, SentBytes.Serde, request.Headers, request.Partition, timestamp);
+            return new SentRecord(
+                sending,
+                timestamp,
+                new SentPart(keyWriter, keyBytes),
+                new SentPart(valueWriter, written.Length - keyBytes),
+                null);
         }
         catch (RejectedException e)
         {

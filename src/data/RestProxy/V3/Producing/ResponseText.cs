@@ -7,7 +7,10 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Writes the result of each record as Confluent's proxy does: with the cluster, the topic, and the types of key and value.</summary>
+/// <summary>
+/// Writes the result of each record as Confluent's proxy does: with the cluster, the topic, and the types of key and
+/// value.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ResponseText(string clusterId, string topic)
 {
@@ -16,10 +19,15 @@ internal sealed class ResponseText(string clusterId, string topic)
     /// <summary>Space for five numbers, the timestamp, and the text between them.</summary>
     private const int MaxFixedBytes = 200;
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions Options = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        SkipValidation = true,
+    };
 
     /// <summary>The JSON that every successful response starts with.</summary>
-    private readonly byte[] _successPrefix = Encoding.UTF8.GetBytes($$"""{"error_code":{{Ok}},{{FormatTopicPrefix(clusterId, topic)}}""");
+    private readonly byte[] _successPrefix = Encoding.UTF8.GetBytes(
+        $$"""{"error_code":{{Ok}},{{FormatTopicPrefix(clusterId, topic)}}""");
 
     private PartText? _cachedKeyPrefix;
     private PartText? _cachedValuePrefix;
@@ -36,7 +44,8 @@ internal sealed class ResponseText(string clusterId, string topic)
     /// <summary>The response for a record of a batch.</summary>
     public void WriteInBatch(string id, in SentRecord record, RecordPosition position, IBufferWriter<byte> destination)
     {
-        destination.Write(Encoding.UTF8.GetBytes($$"""{"id":{{QuoteJsonString(id)}},{{FormatTopicPrefix(clusterId, topic)}}"""));
+        destination.Write(
+            Encoding.UTF8.GetBytes($$"""{"id":{{QuoteJsonString(id)}},{{FormatTopicPrefix(clusterId, topic)}}"""));
         WriteRecordFields(record, position, "}"u8, destination);
     }
 
@@ -58,9 +67,11 @@ internal sealed class ResponseText(string clusterId, string topic)
     private static string FormatTopicPrefix(string clusterId, string topic) =>
         $"\"cluster_id\":{QuoteJsonString(clusterId)},\"topic_name\":{QuoteJsonString(topic)},\"partition_id\":";
 
-    private static string QuoteJsonString(string text) => $"\"{JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text)}\"";
+    private static string QuoteJsonString(string text) =>
+        $"\"{JavaScriptEncoder.UnsafeRelaxedJsonEscaping.Encode(text)}\"";
 
-    private void WriteRecordFields(in SentRecord record, RecordPosition position, ReadOnlySpan<byte> suffix, IBufferWriter<byte> destination)
+    private void WriteRecordFields(
+        in SentRecord record, RecordPosition position, ReadOnlySpan<byte> suffix, IBufferWriter<byte> destination)
     {
         // Write into one span, because this runs for every record.
         var key = GetPartPrefix("key", record.Key, ref _cachedKeyPrefix);
@@ -79,7 +90,9 @@ internal sealed class ResponseText(string clusterId, string topic)
         destination.Advance(length);
     }
 
-    /// <summary>The JSON that describes a key or value. It is cached while the format and schema stay the same.</summary>
+    /// <summary>
+    /// The JSON that describes a key or value. It is cached while the format and schema stay the same.
+    /// </summary>
     private static ReadOnlySpan<byte> GetPartPrefix(string name, SentPart part, ref PartText? cached)
     {
         if (part.Writer is null)
@@ -91,7 +104,9 @@ internal sealed class ResponseText(string clusterId, string topic)
         if (last is null || last.Writer != part.Writer)
         {
             var schema = FormatSchemaFields(part.Writer);
-            last = new PartText(part.Writer, Encoding.UTF8.GetBytes($",\"{name}\":{{\"type\":\"{part.Writer.Format.Name}\"{schema},\"size\":"));
+            last = new PartText(
+                part.Writer,
+                Encoding.UTF8.GetBytes($",\"{name}\":{{\"type\":\"{part.Writer.Format.Name}\"{schema},\"size\":"));
             cached = last;
         }
 
@@ -133,7 +148,8 @@ internal sealed class ResponseText(string clusterId, string topic)
 
     private static void Append(Span<byte> span, ref int length, DateTimeOffset timestamp)
     {
-        // The round-trip format is many times faster than a custom one. Its digits after the milliseconds are overwritten.
+        // The round-trip format is many times faster than a custom one. Its digits after the milliseconds are
+        // overwritten.
         timestamp.UtcDateTime.TryFormat(span[length..], out _, "O", CultureInfo.InvariantCulture);
         length += "2021-02-05T19:14:42.123".Length;
         Append(span, ref length, "Z"u8);

@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Caches which topics exist, so that a request for a missing topic does not wait until its client gives up. Thread-safe.</summary>
+/// <summary>
+/// Caches which topics exist, so that a request for a missing topic does not wait until its client gives up.
+/// Thread-safe.
+/// </summary>
 internal sealed class TopicCheck
 {
     private const int MaxKnownTopics = 10_000;
@@ -10,7 +13,8 @@ internal sealed class TopicCheck
     private readonly BoundedCache<string, bool> _knownTopics = new(MaxKnownTopics);
 
     /// <exception cref="ClientException">The cluster responds with an error other than "unknown topic".</exception>
-    public async ValueTask<bool> ExistsAsync(AdminClient admin, Producer producer, string topic, CancellationToken cancellation)
+    public async ValueTask<bool> ExistsAsync(
+        AdminClient admin, Producer producer, string topic, CancellationToken cancellation)
     {
         if (_knownTopics.TryGet(topic, out _) && TopicCreation.IsKnown(producer, topic))
         {

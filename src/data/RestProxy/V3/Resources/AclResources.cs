@@ -38,7 +38,13 @@ internal sealed record AclData(
 }
 
 internal sealed record CreateAclRequest(
-    string? ResourceType, string? ResourceName, string? PatternType, string? Principal, string? Host, string? Operation, string? Permission);
+    string? ResourceType,
+    string? ResourceName,
+    string? PatternType,
+    string? Principal,
+    string? Host,
+    string? Operation,
+    string? Permission);
 
 internal sealed record CreateAclsRequest(IReadOnlyList<CreateAclRequest>? Data);
 

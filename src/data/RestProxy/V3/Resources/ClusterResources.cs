@@ -28,7 +28,15 @@ internal sealed record ClusterData(
 }
 
 internal sealed record BrokerData(
-    string Kind, Metadata Metadata, string ClusterId, int BrokerId, string Host, int Port, string? Rack, Link Configs, Link PartitionReplicas)
+    string Kind,
+    Metadata Metadata,
+    string ClusterId,
+    int BrokerId,
+    string Host,
+    int Port,
+    string? Rack,
+    Link Configs,
+    Link PartitionReplicas)
 {
     public const string Name = "KafkaBroker";
 
@@ -36,7 +44,8 @@ internal sealed record BrokerData(
     {
         var place = cluster.AppendItem("brokers", "broker", broker.Id);
         return new BrokerData(
-            Name, place.Metadata, clusterId, broker.Id, broker.Host, broker.Port, broker.Rack, place.AppendPath("configs").Link,
+            Name, place.Metadata, clusterId, broker.Id, broker.Host, broker.Port, broker.Rack,
+            place.AppendPath("configs").Link,
             place.AppendPath("partition-replicas").Link);
     }
 }

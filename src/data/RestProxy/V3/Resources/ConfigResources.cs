@@ -20,7 +20,8 @@ internal sealed record ConfigData(
 
 internal sealed record ConfigSynonymData(string Name, string? Value, string Source)
 {
-    public static ConfigSynonymData Of(ConfigSynonym synonym) => new(synonym.Name, synonym.Value, Names.Of(synonym.Source));
+    public static ConfigSynonymData Of(ConfigSynonym synonym) =>
+        new(synonym.Name, synonym.Value, Names.Of(synonym.Source));
 }
 
 internal sealed record UpdateConfigRequest(string? Value);

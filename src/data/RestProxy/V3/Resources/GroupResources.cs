@@ -2,7 +2,9 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V3.Resources;
 
-/// <param name="IsSimple">Whether the group only stores offsets, for consumers that assign their partitions manually.</param>
+/// <param name="IsSimple">
+/// Whether the group only stores offsets, for consumers that assign their partitions manually.
+/// </param>
 internal sealed record ConsumerGroupData(
     string Kind,
     Metadata Metadata,
@@ -37,7 +39,8 @@ internal sealed record ConsumerGroupData(
             place.AppendPath("lag-summary").Link);
     }
 
-    public static Place GetPlace(Place cluster, string group) => cluster.AppendItem("consumer-groups", "consumer-group", group);
+    public static Place GetPlace(Place cluster, string group) =>
+        cluster.AppendItem("consumer-groups", "consumer-group", group);
 }
 
 internal sealed record ConsumerData(
@@ -56,17 +59,26 @@ internal sealed record ConsumerData(
     {
         var place = group.AppendItem("consumers", "consumer", member.Id);
         return new ConsumerData(
-            Name, place.Metadata, clusterId, groupId, member.Id, member.InstanceId, member.ClientId, place.AppendPath("assignments").Link);
+            Name, place.Metadata, clusterId, groupId, member.Id, member.InstanceId, member.ClientId,
+            place.AppendPath("assignments").Link);
     }
 }
 
 internal sealed record ConsumerAssignmentData(
-    string Kind, Metadata Metadata, string ClusterId, string ConsumerGroupId, string ConsumerId, string TopicName, int PartitionId, Link Partition,
+    string Kind,
+    Metadata Metadata,
+    string ClusterId,
+    string ConsumerGroupId,
+    string ConsumerId,
+    string TopicName,
+    int PartitionId,
+    Link Partition,
     Link Lag)
 {
     public const string Name = "KafkaConsumerAssignment";
 
-    public static ConsumerAssignmentData Of(Place cluster, string clusterId, string groupId, MemberDescription member, TopicPartition partition)
+    public static ConsumerAssignmentData Of(
+        Place cluster, string clusterId, string groupId, MemberDescription member, TopicPartition partition)
     {
         var group = ConsumerGroupData.GetPlace(cluster, groupId);
         return new ConsumerAssignmentData(
@@ -79,12 +91,16 @@ internal sealed record ConsumerAssignmentData(
             member.Id,
             partition.Topic,
             partition.Partition,
-            cluster.AppendItem("topics", "topic", partition.Topic).AppendItem("partitions", "partition", partition.Partition).Link,
+            cluster.AppendItem("topics", "topic", partition.Topic)
+                .AppendItem("partitions", "partition", partition.Partition)
+                .Link,
             ConsumerLagData.GetPlace(group, partition).Link);
     }
 }
 
-/// <param name="ConsumerId">Empty if no member reads the partition now. The same applies to <paramref name="ClientId"/>.</param>
+/// <param name="ConsumerId">
+/// Empty if no member reads the partition now. The same applies to <paramref name="ClientId"/>.
+/// </param>
 internal sealed record ConsumerLagData(
     string Kind,
     Metadata Metadata,

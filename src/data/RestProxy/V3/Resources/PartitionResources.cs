@@ -3,7 +3,14 @@ using Milena.Model;
 namespace Milena.RestProxy.V3.Resources;
 
 internal sealed record PartitionData(
-    string Kind, Metadata Metadata, string ClusterId, string TopicName, int PartitionId, Link? Leader, Link Replicas, Link Reassignment)
+    string Kind,
+    Metadata Metadata,
+    string ClusterId,
+    string TopicName,
+    int PartitionId,
+    Link? Leader,
+    Link Replicas,
+    Link Reassignment)
 {
     public const string Name = "KafkaPartition";
 
@@ -23,16 +30,34 @@ internal sealed record PartitionData(
 }
 
 internal sealed record PartitionWithOffsetsData(
-    string Kind, Metadata Metadata, string ClusterId, string TopicName, int PartitionId, long? EarliestOffset, long? LatestOffset);
+    string Kind,
+    Metadata Metadata,
+    string ClusterId,
+    string TopicName,
+    int PartitionId,
+    long? EarliestOffset,
+    long? LatestOffset);
 
 internal sealed record ReplicaData(
-    string Kind, Metadata Metadata, string ClusterId, string TopicName, int PartitionId, int BrokerId, bool IsLeader, bool IsInSync, Link Broker)
+    string Kind,
+    Metadata Metadata,
+    string ClusterId,
+    string TopicName,
+    int PartitionId,
+    int BrokerId,
+    bool IsLeader,
+    bool IsInSync,
+    Link Broker)
 {
     public const string Name = "KafkaReplica";
 
-    public static ReplicaData Of(Place cluster, string clusterId, string topicName, PartitionDescription partition, int broker) => new(
+    public static ReplicaData Of(
+        Place cluster, string clusterId, string topicName, PartitionDescription partition, int broker) => new(
         Name,
-        cluster.AppendItem("topics", "topic", topicName).AppendItem("partitions", "partition", partition.Partition).AppendItem("replicas", "replica", broker).Metadata,
+        cluster.AppendItem("topics", "topic", topicName)
+            .AppendItem("partitions", "partition", partition.Partition)
+            .AppendItem("replicas", "replica", broker)
+            .Metadata,
         clusterId,
         topicName,
         partition.Partition,
@@ -54,9 +79,11 @@ internal sealed record ReassignmentData(
 {
     public const string Name = "KafkaReassignment";
 
-    public static ReassignmentData Of(Place cluster, string clusterId, TopicPartition partition, Reassignment reassignment)
+    public static ReassignmentData Of(
+        Place cluster, string clusterId, TopicPartition partition, Reassignment reassignment)
     {
-        var place = cluster.AppendItem("topics", "topic", partition.Topic).AppendItem("partitions", "partition", partition.Partition);
+        var place = cluster.AppendItem("topics", "topic", partition.Topic)
+            .AppendItem("partitions", "partition", partition.Partition);
         return new ReassignmentData(
             Name,
             place.AppendPath("reassignment").Metadata,

@@ -10,10 +10,13 @@ internal readonly record struct Place(string Url, string Name)
     public Link Link => new(Url);
 
     /// <summary>The collection of clusters, under the host name that the client used.</summary>
-    public static Place Clusters(HttpRequest request) => new($"{request.Scheme}://{request.Host}/v3/clusters", "crn://");
+    public static Place Clusters(HttpRequest request) =>
+        new($"{request.Scheme}://{request.Host}/v3/clusters", "crn://");
 
     /// <summary>An item of a collection, such as a topic: <c>.../topics/orders</c>.</summary>
-    /// <param name="collection">The collection's segment of the URL path, such as <c>topics</c>; null if this place is the collection.</param>
+    /// <param name="collection">
+    /// The collection's segment of the URL path, such as <c>topics</c>; null if this place is the collection.
+    /// </param>
     /// <param name="kind">The item's kind in the resource name, such as <c>topic</c>.</param>
     public Place AppendItem(string? collection, string kind, object id)
     {

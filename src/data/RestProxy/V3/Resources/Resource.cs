@@ -4,7 +4,8 @@ namespace Milena.RestProxy.V3.Resources;
 
 /// <summary>The URL and name of a resource.</summary>
 /// <param name="ResourceName">Null for an ACL, which has no name.</param>
-internal sealed record Metadata(string Self, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? ResourceName);
+internal sealed record Metadata(
+    string Self, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? ResourceName);
 
 /// <summary>The URL of a related resource.</summary>
 internal sealed record Link(string Related);

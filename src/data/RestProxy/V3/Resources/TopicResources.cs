@@ -48,7 +48,9 @@ internal sealed record TopicData(
     }
 }
 
-/// <param name="PartitionsCount">Null for the brokers' default. The same applies to <paramref name="ReplicationFactor"/>.</param>
+/// <param name="PartitionsCount">
+/// Null for the brokers' default. The same applies to <paramref name="ReplicationFactor"/>.
+/// </param>
 /// <param name="ReplicasAssignments">The brokers of each partition, in place of the two numbers.</param>
 internal sealed record CreateTopicRequest(
     string? TopicName,

@@ -5,8 +5,9 @@ namespace Milena.Schemas;
 
 /// <summary>Finds the branch of a union to which a JSON value belongs.</summary>
 /// <remarks>
-/// Avro's JSON encoding names the branch: <c>{"string": "a"}</c>. People often omit the name, which is unambiguous if only one branch can hold the
-/// value. JSON that is valid in Avro's encoding always keeps that meaning, so it is read as other programs read it.
+/// Avro's JSON encoding names the branch: <c>{"string": "a"}</c>. People often omit the name, which is unambiguous if
+/// only one branch can hold the value. JSON that is valid in Avro's encoding always keeps that meaning, so it is read
+/// as other programs read it.
 /// </remarks>
 internal static class AvroBranches
 {
@@ -68,7 +69,8 @@ internal static class AvroBranches
 
     /// <summary>Whether a record or map branch of the union can hold the object as it is.</summary>
     public static bool HasObjectFor(AvroType union, JsonElement json) =>
-        json.ValueKind == JsonValueKind.Object && union.Parts.Take(MaxBranchesTried).Any(branch => CanHold(branch, json, isPlain: true));
+        json.ValueKind == JsonValueKind.Object
+        && union.Parts.Take(MaxBranchesTried).Any(branch => CanHold(branch, json, isPlain: true));
 
     /// <returns>False unless the type is int or long, and the value an integer in its range.</returns>
     public static bool TryGetInteger(AvroType type, JsonElement json, out long number)
@@ -87,7 +89,8 @@ internal static class AvroBranches
     }
 
     /// <summary>Whether the value is a string for a date or time type, as in plain JSON.</summary>
-    public static bool IsTime(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.String && AvroLogicalText.GetNanosecondsPerUnit(type) != 0;
+    public static bool IsTime(AvroType type, JsonElement json) =>
+        json.ValueKind == JsonValueKind.String && AvroLogicalText.GetNanosecondsPerUnit(type) != 0;
 
     /// <exception cref="FormatException">A decimal has more digits after the point than its type allows.</exception>
     public static bool TryGetBytes(AvroType type, JsonElement json, bool isPlain, [NotNullWhen(true)] out byte[]? bytes)
@@ -107,10 +110,12 @@ internal static class AvroBranches
         return json.ValueKind == JsonValueKind.String && json.TryGetBytesFromBase64(out bytes);
     }
 
-    private static bool IsDecimal(AvroType type, JsonElement json) => json.ValueKind == JsonValueKind.Number && AvroLogicalText.GetDecimalScale(type) != null;
+    private static bool IsDecimal(AvroType type, JsonElement json) =>
+        json.ValueKind == JsonValueKind.Number && AvroLogicalText.GetDecimalScale(type) != null;
 
     /// <summary>
-    /// Checks only the value itself and the names of its members. Member values are not checked, so that the work does not multiply with each level.
+    /// Checks only the value itself and the names of its members. Member values are not checked, so that the work does
+    /// not multiply with each level.
     /// </summary>
     private static bool CanHold(AvroType type, JsonElement json, bool isPlain) => (type.Kind, json.ValueKind) switch
     {

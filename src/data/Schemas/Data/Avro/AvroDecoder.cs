@@ -3,14 +3,19 @@ using System.Text.Unicode;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads the primitives of Avro's binary encoding in place. Lengths and counts are checked against the remaining bytes.</summary>
+/// <summary>
+/// Reads the primitives of Avro's binary encoding in place. Lengths and counts are checked against the remaining bytes.
+/// </summary>
 /// <remarks>
-/// Pass it by reference, because a copy has its own position. The <c>Try…</c> methods return false for damaged data; the others throw
-/// <see cref="FormatException"/>.
+/// Pass it by reference, because a copy has its own position. The <c>Try…</c> methods return false for damaged data;
+/// the others throw <see cref="FormatException"/>.
 /// </remarks>
 internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 {
-    /// <summary>The limit for zero-length values in one datum, not counting those in unions. A few bytes could claim 2^60 of them.</summary>
+    /// <summary>
+    /// The limit for zero-length values in one datum, not counting those in unions. A few bytes could claim 2^60 of
+    /// them.
+    /// </summary>
     public const int MaxNulls = 1_000_000;
 
     public const string TooManyNulls = "The data has more than 1000000 values that take no bytes.";
@@ -24,7 +29,10 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 
     public readonly int Remaining => _data.Length - _position;
 
-    /// <summary>Reads no bytes, but counts a zero-length value. Call it also for records without fields and for fixeds of size 0.</summary>
+    /// <summary>
+    /// Reads no bytes, but counts a zero-length value. Call it also for records without fields and for fixeds of size
+    /// 0.
+    /// </summary>
     public bool TryReadNull()
     {
         _zeroLengthValues++;
@@ -108,7 +116,8 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
 
     /// <summary>The number of items in the next block of an array or map; 0 at its end.</summary>
     /// <remarks>
-    /// Do not allocate for the whole count in advance: items may take no bytes, so any count up to <see cref="MaxNulls"/> is accepted.
+    /// Do not allocate for the whole count in advance: items may take no bytes, so any count up to
+    /// <see cref="MaxNulls"/> is accepted.
     /// </remarks>
     public bool TryReadBlock(out int count)
     {
@@ -186,7 +195,8 @@ internal ref struct AvroDecoder(ReadOnlySpan<byte> data)
     /// <inheritdoc cref="TryReadBranch"/>
     public int ReadBranch(int count)
     {
-        ThrowIfNotRead(TryReadBranch(count, out var index), "The data has an index here that no branch of the union has.");
+        ThrowIfNotRead(
+            TryReadBranch(count, out var index), "The data has an index here that no branch of the union has.");
         return index;
     }
 

@@ -6,11 +6,14 @@ using System.Text;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Writes the default of a field as data of its type. A default does not name its union branch: the first branch that fits is used.
+/// Writes the default of a field as data of its type. A default does not name its union branch: the first branch that
+/// fits is used.
 /// </summary>
 internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
 {
-    /// <summary>Limits the result: a record's missing members take their own defaults, so a short text can expand to much data.</summary>
+    /// <summary>
+    /// Limits the result: a record's missing members take their own defaults, so a short text can expand to much data.
+    /// </summary>
     private const int MaxBytes = 1024 * 1024;
 
     private readonly AvroDefaults _validator = new();
@@ -37,7 +40,8 @@ internal ref struct AvroDefaultWriter(IBufferWriter<byte> destination)
         {
             if (!writer._validator.IsValidDefault(field.Type, field.Default))
             {
-                throw new FormatException($"The default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
+                throw new FormatException(
+                    $"The default of the field '{field.Name}' is not of its type, {field.Type.BranchName}.");
             }
 
             writer.Write(field.Type, field.Default);

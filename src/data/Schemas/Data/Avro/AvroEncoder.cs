@@ -5,9 +5,12 @@ using System.Text;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Writes the primitives of Avro's binary encoding. It writes into a span of the destination, so call <see cref="Flush"/> to complete the data.
+/// Writes the primitives of Avro's binary encoding. It writes into a span of the destination, so call
+/// <see cref="Flush"/> to complete the data.
 /// </summary>
-/// <remarks>Pass it by reference. Arrays and maps are blocks: <see cref="BeginItems"/>, the items, <see cref="EndItems"/>.</remarks>
+/// <remarks>
+/// Pass it by reference. Arrays and maps are blocks: <see cref="BeginItems"/>, the items, <see cref="EndItems"/>.
+/// </remarks>
 internal ref struct AvroEncoder(IBufferWriter<byte> destination)
 {
     private const int MaxVarintBytes = 10;
@@ -25,7 +28,10 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
         _bufferedBytes = 0;
     }
 
-    /// <summary>Writes nothing, but counts a zero-length value. Call it also for records without fields and for fixeds of size 0.</summary>
+    /// <summary>
+    /// Writes nothing, but counts a zero-length value. Call it also for records without fields and for fixeds of size
+    /// 0.
+    /// </summary>
     /// <exception cref="FormatException">There are more zero-length values than a reader accepts.</exception>
     public void WriteNull()
     {

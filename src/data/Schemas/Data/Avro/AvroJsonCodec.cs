@@ -3,9 +3,12 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Avro's JSON encoding. The value of a union may omit the name of its branch if only one branch can hold it.</summary>
+/// <summary>
+/// Avro's JSON encoding. The value of a union may omit the name of its branch if only one branch can hold it.
+/// </summary>
 /// <param name="isPlain"><inheritdoc cref="AvroJsonReader" path="/param[@name='isPlain']"/></param>
-internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJsonReader(AvroResolver.Resolve(type, type), isPlain), IJsonCodec
+internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false)
+    : AvroJsonReader(AvroResolver.Resolve(type, type), isPlain), IJsonCodec
 {
     public void Write(JsonElement json, IBufferWriter<byte> destination)
     {
@@ -24,7 +27,9 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 
     private ref struct Value(IBufferWriter<byte> destination, DataPath path, bool isPlain)
     {
-        /// <summary>Limits the bytes of defaults in one datum: short JSON with missing fields can expand to much data.</summary>
+        /// <summary>
+        /// Limits the bytes of defaults in one datum: short JSON with missing fields can expand to much data.
+        /// </summary>
         private const int MaxDefaultBytes = 16 * 1024 * 1024;
 
         private AvroEncoder _encoder = new(destination);
@@ -61,7 +66,8 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
                     RejectQuotedDecimal(type, json, bytes);
                     _encoder.WriteBytes(bytes);
                     break;
-                case AvroKind.Fixed when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes) && bytes.Length == type.Size:
+                case AvroKind.Fixed when AvroBranches.TryGetBytes(type, json, isPlain, out var bytes)
+                    && bytes.Length == type.Size:
                     RejectQuotedDecimal(type, json, bytes);
                     if (bytes.Length == 0)
                     {
@@ -70,7 +76,8 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
 
                     _encoder.WriteFixed(bytes);
                     break;
-                case AvroKind.Enum when json.ValueKind == JsonValueKind.String && TryFindSymbol(type, json, out var symbol):
+                case AvroKind.Enum when json.ValueKind == JsonValueKind.String
+                    && TryFindSymbol(type, json, out var symbol):
                     _encoder.WriteLong(symbol);
                     break;
                 case AvroKind.Union:
@@ -86,7 +93,8 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false) : AvroJ
                     WriteMap(type.Parts[0], json);
                     break;
                 default:
-                    throw new FormatException($"{JsonValues.Describe(json)} is no value of the type '{type.BranchName}'.");
+                    throw new FormatException(
+                        $"{JsonValues.Describe(json)} is no value of the type '{type.BranchName}'.");
             }
         }
 

@@ -4,7 +4,8 @@ namespace Milena.Schemas;
 
 /// <summary>Reads data of one Avro schema as JSON, using the same or another schema as the reader's.</summary>
 /// <param name="isPlain">
-/// Whether the JSON is meant for people: the value of a union has no wrapper, bytes are in Base64, and logical types are dates, times and numbers.
+/// Whether the JSON is meant for people: the value of a union has no wrapper, bytes are in Base64, and logical types
+/// are dates, times and numbers.
 /// </param>
 internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJsonReader
 {
@@ -177,7 +178,9 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
             }
         }
 
-        /// <summary>Writes the fields in the order of the data, and then the defaults of the fields that the data lacks.</summary>
+        /// <summary>
+        /// Writes the fields in the order of the data, and then the defaults of the fields that the data lacks.
+        /// </summary>
         private void ReadRecord(AvroReadPlan plan)
         {
             if (plan.Writer.Fields.Count == 0)

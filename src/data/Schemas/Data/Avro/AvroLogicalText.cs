@@ -6,7 +6,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas;
 
-/// <summary>Formats and parses the values of Avro's logical types in a form for people: dates, times and decimal numbers.</summary>
+/// <summary>
+/// Formats and parses the values of Avro's logical types in a form for people: dates, times and decimal numbers.
+/// </summary>
 internal static partial class AvroLogicalText
 {
     /// <summary>Longer decimals are disproportionately slow to format, and have no practical use.</summary>
@@ -16,13 +18,18 @@ internal static partial class AvroLogicalText
     private const long NanosecondsPerSecond = 1_000_000_000;
     private const long SecondsPerDay = 86_400;
 
-    /// <summary>Writes a date or time as a string. A date outside the years 1 to 9999 and a time outside one day are written as numbers.</summary>
+    /// <summary>
+    /// Writes a date or time as a string. A date outside the years 1 to 9999 and a time outside one day are written as
+    /// numbers.
+    /// </summary>
     public static void WriteNumber(Utf8JsonWriter json, AvroType type, long number)
     {
         var unit = GetNanosecondsPerUnit(type);
-        var nanosecondsSinceYearOne = ((Int128)number * unit) + ((Int128)ValueForm.EpochDay * SecondsPerDay * NanosecondsPerSecond);
+        var nanosecondsSinceYearOne = ((Int128)number * unit)
+            + ((Int128)ValueForm.EpochDay * SecondsPerDay * NanosecondsPerSecond);
         var (seconds, fraction) = Int128.DivRem(nanosecondsSinceYearOne, NanosecondsPerSecond);
-        var isInDateRange = nanosecondsSinceYearOne >= 0 && seconds <= DateTime.MaxValue.Ticks / TimeSpan.TicksPerSecond;
+        var isInDateRange = nanosecondsSinceYearOne >= 0
+            && seconds <= DateTime.MaxValue.Ticks / TimeSpan.TicksPerSecond;
         var isTimeOutsideDay = IsTimeOfDay(type) && seconds / SecondsPerDay != ValueForm.EpochDay;
         if (unit == 0 || !isInDateRange || isTimeOutsideDay)
         {
@@ -113,7 +120,8 @@ internal static partial class AvroLogicalText
             return time.Ticks;
         }
 
-        if (!DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment))
+        if (!DateTimeOffset.TryParse(
+            text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var moment))
         {
             throw new FormatException($"'{originalText}' is no date, such as 2026-01-31 18:30.");
         }
@@ -121,11 +129,14 @@ internal static partial class AvroLogicalText
         return moment.UtcTicks - DateTime.UnixEpoch.Ticks;
     }
 
-    /// <summary>The bytes of a decimal: the unscaled value in the fewest bytes, or padded to the size of a fixed.</summary>
+    /// <summary>
+    /// The bytes of a decimal: the unscaled value in the fewest bytes, or padded to the size of a fixed.
+    /// </summary>
     /// <exception cref="FormatException">The text is not a value of the type.</exception>
     public static byte[] ParseDecimal(AvroType type, string text)
     {
-        var scale = GetDecimalScale(type) ?? throw new FormatException("The schema gives the number no scale that can be written.");
+        var scale = GetDecimalScale(type)
+            ?? throw new FormatException("The schema gives the number no scale that can be written.");
         var point = text.IndexOf('.', StringComparison.Ordinal);
         var integerPart = text;
         var fraction = "";
@@ -138,7 +149,8 @@ internal static partial class AvroLogicalText
         var digits = integerPart + fraction.PadRight(scale, '0');
         if (fraction.Length > scale
             || !text.AsSpan().ContainsAnyInRange('0', '9')
-            || !BigInteger.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
+            || !BigInteger.TryParse(
+                digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
         {
             throw new FormatException($"'{text}' is no number with up to {scale} digits behind the point.");
         }
@@ -157,14 +169,18 @@ internal static partial class AvroLogicalText
     };
 
     /// <summary>
-    /// Refuses a decimal that a user has put in quotes by mistake. In Avro's JSON, the characters of a string are the bytes of the unscaled value, so
-    /// "123.45" means the bytes 31 32 33 2E 34 35 and not the number 123.45. Such a string is refused only if the value of its bytes has more digits
-    /// than the type's precision allows, because otherwise the user may really mean the bytes.
+    /// Refuses a decimal that a user has put in quotes by mistake. In Avro's JSON, the characters of a string are the
+    /// bytes of the unscaled value, so "123.45" means the bytes 31 32 33 2E 34 35 and not the number 123.45. Such a
+    /// string is refused only if the value of its bytes has more digits than the type's precision allows, because
+    /// otherwise the user may really mean the bytes.
     /// </summary>
-    /// <exception cref="FormatException">The string looks like a number, and the value of its bytes exceeds the precision.</exception>
+    /// <exception cref="FormatException">
+    /// The string looks like a number, and the value of its bytes exceeds the precision.
+    /// </exception>
     public static void RejectQuotedNumber(AvroType type, ReadOnlySpan<byte> bytes)
     {
-        var looksLikeNumber = bytes.Length is > 0 and <= MaxDecimalBytes && bytes.IndexOfAnyExcept("-.0123456789"u8) < 0;
+        var looksLikeNumber = bytes.Length is > 0 and <= MaxDecimalBytes
+            && bytes.IndexOfAnyExcept("-.0123456789"u8) < 0;
         if (!looksLikeNumber || GetDecimalScale(type) is null)
         {
             return;

@@ -22,8 +22,12 @@ internal enum AvroAction
     Map,
 }
 
-/// <summary>How data of one type is read as another type, or as itself, by the specification's rules of schema resolution.</summary>
-/// <remarks>The steps do not depend on whether the result is JSON or objects. The plan of a recursive type refers to itself.</remarks>
+/// <summary>
+/// How data of one type is read as another type, or as itself, by the specification's rules of schema resolution.
+/// </summary>
+/// <remarks>
+/// The steps do not depend on whether the result is JSON or objects. The plan of a recursive type refers to itself.
+/// </remarks>
 /// <param name="reader">The reader's type. For <see cref="AvroAction.IntoUnion"/> it is the whole union.</param>
 internal sealed class AvroReadPlan(AvroType reader, AvroType writer)
 {
@@ -37,7 +41,8 @@ internal sealed class AvroReadPlan(AvroType reader, AvroType writer)
     public string? Problem { get; set; }
 
     /// <summary>
-    /// One plan for each branch of the writer's union; or a single one for the reader's branch, an array's items, or a map's values.
+    /// One plan for each branch of the writer's union; or a single one for the reader's branch, an array's items, or a
+    /// map's values.
     /// </summary>
     public AvroReadPlan[] Parts { get; set; } = [];
 
@@ -47,7 +52,9 @@ internal sealed class AvroReadPlan(AvroType reader, AvroType writer)
     /// <summary>The name of that branch.</summary>
     public JsonEncodedText BranchName { get; set; }
 
-    /// <summary>For each of the writer's symbols, the index of the reader's symbol; -1 if the reader has none.</summary>
+    /// <summary>
+    /// For each of the writer's symbols, the index of the reader's symbol; -1 if the reader has none.
+    /// </summary>
     public int[] Symbols { get; set; } = [];
 
     /// <summary>The writer's fields, in the order of the data.</summary>
@@ -58,7 +65,9 @@ internal sealed class AvroReadPlan(AvroType reader, AvroType writer)
 }
 
 /// <summary>A field of the writer's record.</summary>
-/// <param name="Targets">The reader's fields that get its value. With aliases there may be several, and each reads the same bytes.</param>
+/// <param name="Targets">
+/// The reader's fields that get its value. With aliases there may be several, and each reads the same bytes.
+/// </param>
 /// <param name="Skipper">Skips the field if it has no targets.</param>
 internal sealed record AvroFieldReadPlan(AvroFieldTarget[] Targets, AvroSkipper? Skipper = null);
 

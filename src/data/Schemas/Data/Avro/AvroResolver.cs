@@ -4,13 +4,15 @@ namespace Milena.Schemas;
 
 /// <summary>Finds how data of one schema is read with another.</summary>
 /// <remarks>
-/// Everything that <see cref="AvroResolution"/> allows can be read, and that class also decides which branch of a union is used. If it finds a
-/// problem, such as a symbol that one enum lacks, data that does not touch the problem can still be read.
+/// Everything that <see cref="AvroResolution"/> allows can be read, and that class also decides which branch of a union
+/// is used. If it finds a problem, such as a symbol that one enum lacks, data that does not touch the problem can still
+/// be read.
 /// </remarks>
 internal sealed class AvroResolver
 {
     /// <summary>
-    /// Limits the fields and branches that are examined. With recursive types, every reader's type may be paired with every writer's type.
+    /// Limits the fields and branches that are examined. With recursive types, every reader's type may be paired with
+    /// every writer's type.
     /// </summary>
     private const int MaxSteps = 1_000_000;
 
@@ -22,7 +24,9 @@ internal sealed class AvroResolver
     private readonly Queue<AvroReadPlan> _unfinished = [];
     private long _steps;
 
-    /// <exception cref="InvalidSchemaException">The schemas are too large to be resolved against each other.</exception>
+    /// <exception cref="InvalidSchemaException">
+    /// The schemas are too large to be resolved against each other.
+    /// </exception>
     public static AvroReadPlan Resolve(AvroType reader, AvroType writer)
     {
         var resolver = new AvroResolver();
@@ -36,7 +40,8 @@ internal sealed class AvroResolver
         }
         catch (Exception exception) when (exception is TimeoutException or InsufficientExecutionStackException)
         {
-            throw new InvalidSchemaException("The schemas are too large, or nested too deeply, to read data of one with the other.", exception);
+            throw new InvalidSchemaException(
+                "The schemas are too large, or nested too deeply, to read data of one with the other.", exception);
         }
 
         return rootPlan;
@@ -58,7 +63,8 @@ internal sealed class AvroResolver
     {
         var reader = plan.Reader;
         var writer = plan.Writer;
-        // Count only pairs of different types: the work for a single schema is already bounded by the length of its text.
+        // Count only pairs of different types: the work for a single schema is already bounded by the length of its
+        // text.
         if (reader != writer)
         {
             CountSteps(reader, writer);
@@ -155,7 +161,8 @@ internal sealed class AvroResolver
             if (FindWriterField(writer, field) is { } source)
             {
                 targets[source.Position] ??= [];
-                targets[source.Position]!.Add(new AvroFieldTarget(field, name, GetOrQueuePlan(field.Type, source.Type)));
+                targets[source.Position]!.Add(
+                    new AvroFieldTarget(field, name, GetOrQueuePlan(field.Type, source.Type)));
             }
             else if (field.Default != null)
             {
@@ -163,7 +170,9 @@ internal sealed class AvroResolver
             }
             else
             {
-                MarkUnreadable(plan, $"The field '{field.Name}' of '{reader.BranchName}' has no default, and the data does not have it.");
+                MarkUnreadable(
+                    plan,
+                    $"The field '{field.Name}' of '{reader.BranchName}' has no default, and the data does not have it.");
                 return;
             }
         }
@@ -204,13 +213,14 @@ internal sealed class AvroResolver
     }
 
     /// <summary>
-    /// Prefers the branch of the same type, then a branch of the same kind, then a branch that the type can be promoted to. Branches that can read
-    /// all of the writer's data come before all others.
+    /// Prefers the branch of the same type, then a branch of the same kind, then a branch that the type can be promoted
+    /// to. Branches that can read all of the writer's data come before all others.
     /// </summary>
     private int FindBranch(AvroType union, AvroType writer)
     {
         var branches = Enumerable.Range(0, union.Parts.Count).OrderBy(i => RankBranch(union.Parts[i], writer)).ToList();
-        var compatibleBranch = branches.FirstOrDefault(i => _rules.CanReadAllData(union.Parts[i], writer), defaultValue: -1);
+        var compatibleBranch = branches.FirstOrDefault(
+            i => _rules.CanReadAllData(union.Parts[i], writer), defaultValue: -1);
         if (compatibleBranch >= 0)
         {
             return compatibleBranch;

@@ -29,7 +29,9 @@ internal sealed class AvroSkipper
 
     public static AvroSkipper Of(AvroType type) => Of(type, []);
 
-    /// <param name="skippers">A cache that is shared with other types, which may have parts in common with this one.</param>
+    /// <param name="skippers">
+    /// A cache that is shared with other types, which may have parts in common with this one.
+    /// </param>
     public static AvroSkipper Of(AvroType type, Dictionary<AvroType, AvroSkipper> skippers)
     {
         // Use a queue instead of recursion, because types that refer to each other can form a long chain.

@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Maps equal JSON values to the same string, for use as keys in a set. Numbers are compared by value, and objects regardless of the
-/// order of their members.
+/// Maps equal JSON values to the same string, for use as keys in a set. Numbers are compared by value, and objects
+/// regardless of the order of their members.
 /// </summary>
 internal static class JsonEquality
 {
@@ -43,7 +43,8 @@ internal static class JsonEquality
                 break;
             case JsonValueKind.Object:
                 key.Append('{');
-                foreach (var member in value.EnumerateObject().OrderBy(JsonValues.GetMemberName, StringComparer.Ordinal))
+                foreach (var member in value.EnumerateObject()
+                    .OrderBy(JsonValues.GetMemberName, StringComparer.Ordinal))
                 {
                     AppendText(key, JsonValues.GetMemberName(member));
                     AppendValue(key, member.Value);
@@ -58,5 +59,6 @@ internal static class JsonEquality
     }
 
     // The length prefix keeps the characters of a string from being mistaken for the structure around it.
-    private static void AppendText(StringBuilder key, string text) => key.Append('"').Append(text.Length).Append(':').Append(text);
+    private static void AppendText(StringBuilder key, string text) =>
+        key.Append('"').Append(text.Length).Append(':').Append(text);
 }

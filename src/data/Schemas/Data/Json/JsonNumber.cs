@@ -3,10 +3,14 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>A JSON number. It is exact if it has up to 28 digits, as prices and 64-bit integers do; otherwise it is the nearest double.</summary>
+/// <summary>
+/// A JSON number. It is exact if it has up to 28 digits, as prices and 64-bit integers do; otherwise it is the nearest
+/// double.
+/// </summary>
 internal readonly record struct JsonNumber(double Double, decimal? Exact) : IComparable<JsonNumber>
 {
-    private const NumberStyles Style = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+    private const NumberStyles Style = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint
+        | NumberStyles.AllowExponent;
 
     // The decimal type would round numbers that are longer or smaller than this.
     private const int MaxExactLength = 28;

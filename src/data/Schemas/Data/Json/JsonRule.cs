@@ -24,7 +24,9 @@ internal sealed class JsonRule
 
     public JsonTypes Types { get; set; }
 
-    /// <summary>The values of <c>enum</c>, as keys from <see cref="JsonEquality"/>. <c>Const</c> holds such a key too.</summary>
+    /// <summary>
+    /// The values of <c>enum</c>, as keys from <see cref="JsonEquality"/>. <c>Const</c> holds such a key too.
+    /// </summary>
     public HashSet<string>? Enum { get; set; }
 
     public string? Const { get; set; }
@@ -122,7 +124,9 @@ internal sealed class JsonPattern
     private readonly string _text;
     private readonly Regex? _regex;
 
-    /// <summary>Whether matching takes time proportional to the length of the string. Other patterns have a timeout.</summary>
+    /// <summary>
+    /// Whether matching takes time proportional to the length of the string. Other patterns have a timeout.
+    /// </summary>
     public bool IsLinear => _regex is null || _regex.Options.HasFlag(RegexOptions.NonBacktracking);
 
     public JsonPattern(string text)
@@ -172,8 +176,8 @@ internal sealed class JsonPattern
     public override string ToString() => _text;
 
     /// <summary>
-    /// Rewrites the constructs that match more in .NET: <c>\d</c> and <c>\w</c> match every script there, and <c>$</c> also matches
-    /// before a final line feed.
+    /// Rewrites the constructs that match more in .NET: <c>\d</c> and <c>\w</c> match every script there, and <c>$</c>
+    /// also matches before a final line feed.
     /// </summary>
     private static string TranslateToDotNetSyntax(string pattern)
     {

@@ -79,7 +79,8 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         rule.Types = ParseTypes(schema["type"] ?? JsonData.Null);
         if (rule.Types == JsonTypes.Number && schema.TextOf("connect.type") == "bytes")
         {
-            // Confluent's converter declares Connect's decimals as numbers, but by default writes their bytes as Base64 strings.
+            // Confluent's converter declares Connect's decimals as numbers, but by default writes their bytes as Base64
+            // strings.
             rule.Types |= JsonTypes.String;
         }
 
@@ -157,8 +158,13 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 
     private void ReadObjectKeywords(JsonData schema, JsonRule rule)
     {
-        rule.Properties = GetMembers(schema["properties"]).ToDictionary(member => member.Key, member => GetOrQueueRule(member.Value));
-        rule.PatternProperties = [.. GetMembers(schema["patternProperties"]).Select(member => (new JsonPattern(member.Key), GetOrQueueRule(member.Value)))];
+        rule.Properties = GetMembers(schema["properties"])
+            .ToDictionary(member => member.Key, member => GetOrQueueRule(member.Value));
+        rule.PatternProperties =
+        [
+            .. GetMembers(schema["patternProperties"])
+                .Select(member => (new JsonPattern(member.Key), GetOrQueueRule(member.Value))),
+        ];
         rule.AdditionalProperties = GetOptionalRule(schema["additionalProperties"]);
         rule.PropertyNames = GetOptionalRule(schema["propertyNames"]);
         rule.UnevaluatedProperties = GetOptionalRule(schema["unevaluatedProperties"]);
@@ -183,7 +189,8 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 
     private JsonRule? GetOptionalRule(JsonData? schema) => schema == null ? null : GetOrQueueRule(schema);
 
-    private JsonRule[] GetRuleList(JsonData? list) => list is { Kind: JsonKind.Array } ? [.. list.Items.Select(GetOrQueueRule)] : [];
+    private JsonRule[] GetRuleList(JsonData? list) =>
+        list is { Kind: JsonKind.Array } ? [.. list.Items.Select(GetOrQueueRule)] : [];
 
     private static IEnumerable<KeyValuePair<string, JsonData>> GetMembers(JsonData? map) => map?.Members ?? [];
 
@@ -197,13 +204,16 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         return [.. names.Items.Where(name => name.Kind == JsonKind.Text).Select(name => name.Text).Distinct()];
     }
 
-    private static JsonNumber? ReadNumber(JsonData? value) => value is { Kind: JsonKind.Number } ? JsonNumber.Of(value.Text) : null;
+    private static JsonNumber? ReadNumber(JsonData? value) =>
+        value is { Kind: JsonKind.Number } ? JsonNumber.Of(value.Text) : null;
 
-    private static double ReadCount(JsonData schema, string keyword, double defaultValue) => JsonSchemaDocument.ReadNumber(schema[keyword]) ?? defaultValue;
+    private static double ReadCount(JsonData schema, string keyword, double defaultValue) =>
+        JsonSchemaDocument.ReadNumber(schema[keyword]) ?? defaultValue;
 
     private static string CreateEqualityKey(JsonData value)
     {
-        using var json = JsonDocument.Parse(JsonSchema.ToJsonText(value), new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth + 1 });
+        using var json = JsonDocument.Parse(
+            JsonSchema.ToJsonText(value), new JsonDocumentOptions { MaxDepth = SchemaText.MaxDepth + 1 });
         return JsonEquality.CreateKey(json.RootElement);
     }
 }

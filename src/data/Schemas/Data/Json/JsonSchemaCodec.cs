@@ -4,7 +4,10 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>The data of a JSON Schema is the JSON document itself, in UTF-8. It is validated when it is written and when it is read.</summary>
+/// <summary>
+/// The data of a JSON Schema is the JSON document itself, in UTF-8. It is validated when it is written and when it is
+/// read.
+/// </summary>
 internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
 {
     // Escapes little more than JSON requires, like the serializers of other languages.

@@ -20,7 +20,8 @@ internal sealed class JsonValidation(long length)
     private const int SlowMatchMicroseconds = 1000;
 
     /// <summary>
-    /// Limits the checks of a value against a rule. Nested alternatives multiply, so a schema of a few lines can require 2^100 checks.
+    /// Limits the checks of a value against a rule. Nested alternatives multiply, so a schema of a few lines can
+    /// require 2^100 checks.
     /// </summary>
     private readonly long _maxSteps = 1_000_000 + (50 * length);
 
@@ -44,7 +45,9 @@ internal sealed class JsonValidation(long length)
         }
     }
 
-    /// <param name="evaluated">Collects the evaluated items and properties for an "unevaluated…" keyword; null if no such keyword applies.</param>
+    /// <param name="evaluated">
+    /// Collects the evaluated items and properties for an "unevaluated…" keyword; null if no such keyword applies.
+    /// </param>
     private bool CheckRule(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
         ChargeSteps(1);
@@ -61,7 +64,9 @@ internal sealed class JsonValidation(long length)
         // An "unevaluated…" keyword sees only what its own schema evaluates.
         var hasUnevaluatedKeyword = rule.UnevaluatedItems != null || rule.UnevaluatedProperties != null;
         var ruleEvaluated = hasUnevaluatedKeyword ? new JsonEvaluated() : evaluated;
-        if (!CheckTypes(rule, value) || !CheckValue(rule, value, ruleEvaluated) || !CheckCombinations(rule, value, ruleEvaluated))
+        if (!CheckTypes(rule, value)
+            || !CheckValue(rule, value, ruleEvaluated)
+            || !CheckCombinations(rule, value, ruleEvaluated))
         {
             return false;
         }
@@ -98,7 +103,8 @@ internal sealed class JsonValidation(long length)
 
         if (rule.Types != JsonTypes.None && (rule.Types & type) == 0)
         {
-            return ReportProblem($"{JsonValues.Describe(value)} is not of the type {rule.Types.ToString().ToLowerInvariant()} (type)");
+            return ReportProblem(
+                $"{JsonValues.Describe(value)} is not of the type {rule.Types.ToString().ToLowerInvariant()} (type)");
         }
 
         if (rule.Enum == null && rule.Const == null)
@@ -238,7 +244,13 @@ internal sealed class JsonValidation(long length)
 
     private bool CheckProperties(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
     {
-        if (!CheckCount(value.GetPropertyCount(), rule.MinProperties, rule.MaxProperties, "properties", "minProperties", "maxProperties"))
+        if (!CheckCount(
+            value.GetPropertyCount(),
+            rule.MinProperties,
+            rule.MaxProperties,
+            "properties",
+            "minProperties",
+            "maxProperties"))
         {
             return false;
         }
@@ -464,7 +476,8 @@ internal sealed class JsonValidation(long length)
         return isValid;
     }
 
-    private bool CheckCount(int count, double minimum, double maximum, string unit, string minKeyword, string maxKeyword)
+    private bool CheckCount(
+        int count, double minimum, double maximum, string unit, string minKeyword, string maxKeyword)
     {
         if (count < minimum)
         {
@@ -532,7 +545,9 @@ internal sealed class JsonValidation(long length)
         return false;
     }
 
-    /// <summary>A message that is formatted only if it will be reported, because alternatives fail very often.</summary>
+    /// <summary>
+    /// A message that is formatted only if it will be reported, because alternatives fail very often.
+    /// </summary>
     [InterpolatedStringHandler]
     private ref struct ProblemText
     {
@@ -543,7 +558,8 @@ internal sealed class JsonValidation(long length)
             shouldFormat = validation._silentDepth == 0;
             if (shouldFormat)
             {
-                _text = new DefaultInterpolatedStringHandler(literalLength, formattedCount, CultureInfo.InvariantCulture);
+                _text = new DefaultInterpolatedStringHandler(
+                    literalLength, formattedCount, CultureInfo.InvariantCulture);
             }
         }
 
@@ -556,7 +572,8 @@ internal sealed class JsonValidation(long length)
 }
 
 /// <summary>
-/// The items and properties that rules have evaluated. <c>unevaluatedItems</c> and <c>unevaluatedProperties</c> apply to all others.
+/// The items and properties that rules have evaluated. <c>unevaluatedItems</c> and <c>unevaluatedProperties</c> apply
+/// to all others.
 /// </summary>
 internal sealed class JsonEvaluated
 {

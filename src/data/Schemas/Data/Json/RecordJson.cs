@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Repairs JSON that other programs write into records and that Kafka's converter reads, but System.Text.Json refuses.</summary>
+/// <summary>
+/// Repairs JSON that other programs write into records and that Kafka's converter reads, but System.Text.Json refuses.
+/// </summary>
 internal static class RecordJson
 {
     private const int EscapeLength = 6;
@@ -22,8 +24,8 @@ internal static class RecordJson
     }
 
     /// <summary>
-    /// As <see cref="Trim"/>. Also, an escaped half of a surrogate pair, which remains if a program cut a string inside an emoji, becomes U+FFFD,
-    /// because neither UTF-8 nor a database can hold it.
+    /// As <see cref="Trim"/>. Also, an escaped half of a surrogate pair, which remains if a program cut a string inside
+    /// an emoji, becomes U+FFFD, because neither UTF-8 nor a database can hold it.
     /// </summary>
     /// <returns>A part of <paramref name="json"/>, unless characters had to be replaced.</returns>
     public static ReadOnlySpan<byte> Repair(ReadOnlySpan<byte> json)
@@ -79,7 +81,8 @@ internal static class RecordJson
         }
 
         var hexDigits = json.Slice(position + 2, 4);
-        var isHex = ushort.TryParse(hexDigits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit);
+        var isHex = ushort.TryParse(
+            hexDigits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit);
         return isHex ? (char)unit : '\0';
     }
 }

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>google.protobuf.Any: a message of any type, with the URL of the type as field 1 and its data as field 2.</summary>
+/// <summary>
+/// google.protobuf.Any: a message of any type, with the URL of the type as field 1 and its data as field 2.
+/// </summary>
 internal static class ProtoAny
 {
     public const int TypeUrlField = 1;
@@ -42,6 +44,9 @@ internal static class ProtoAny
         return url;
     }
 
-    /// <summary>Finds the type that is named after the last slash of the URL; null if the schema does not know it.</summary>
-    public static ProtoShape? FindShape(ProtoShapes shapes, string url) => shapes.Find(url[(url.LastIndexOf('/') + 1)..]);
+    /// <summary>
+    /// Finds the type that is named after the last slash of the URL; null if the schema does not know it.
+    /// </summary>
+    public static ProtoShape? FindShape(ProtoShapes shapes, string url) =>
+        shapes.Find(url[(url.LastIndexOf('/') + 1)..]);
 }

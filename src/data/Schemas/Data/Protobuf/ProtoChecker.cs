@@ -71,7 +71,8 @@ internal static class ProtoChecker
         return presentCount < requiredCount ? ProtoCompatibility.Incomplete : result;
     }
 
-    private static ProtoCompatibility CheckValue(ProtoFieldShape field, ProtoWire wire, ref ProtoDecoder decoder, int depth)
+    private static ProtoCompatibility CheckValue(
+        ProtoFieldShape field, ProtoWire wire, ref ProtoDecoder decoder, int depth)
     {
         if (wire is not (ProtoWire.Length or ProtoWire.StartGroup))
         {
@@ -114,7 +115,8 @@ internal enum ProtoCompatibility
     Complete,
 
     /// <summary>
-    /// A required field seems to be missing. Several occurrences of a message are merged, so another occurrence may still have the field.
+    /// A required field seems to be missing. Several occurrences of a message are merged, so another occurrence may
+    /// still have the field.
     /// </summary>
     Incomplete,
     Damaged,

@@ -17,7 +17,9 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
 
     public readonly bool IsAtEnd => At == _data.Length;
 
-    /// <summary>Reads a tag: a varint with the wire type in its lowest three bits, and the field number above.</summary>
+    /// <summary>
+    /// Reads a tag: a varint with the wire type in its lowest three bits, and the field number above.
+    /// </summary>
     public bool TryReadTag(out int number, out ProtoWire wire)
     {
         var isRead = TryReadVarint(out var tag);

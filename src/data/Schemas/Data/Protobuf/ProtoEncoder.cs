@@ -3,7 +3,10 @@ using System.Buffers.Binary;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes Protobuf's binary encoding into its own buffer, because the length of a message must be filled in before its content.</summary>
+/// <summary>
+/// Writes Protobuf's binary encoding into its own buffer, because the length of a message must be filled in before its
+/// content.
+/// </summary>
 internal sealed class ProtoEncoder : IDisposable
 {
     private const int MaxVarintBytes = 10;
@@ -74,7 +77,8 @@ internal sealed class ProtoEncoder : IDisposable
             _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + prefixBytes - 1));
         }
 
-        // Written in place: going back to append the length could grow the buffer, which keeps only the bytes before that position.
+        // Written in place: going back to append the length could grow the buffer, which keeps only the bytes before
+        // that position.
         EncodeVarint((ulong)length, _buffer.AsSpan(start - 1, prefixBytes));
         _length += prefixBytes - 1;
     }

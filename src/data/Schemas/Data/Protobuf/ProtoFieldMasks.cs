@@ -3,8 +3,8 @@ using System.Text;
 namespace Milena.Schemas;
 
 /// <summary>
-/// The JSON string of google.protobuf.FieldMask: <c>user.displayName,photo</c> for the paths <c>user.display_name</c> and
-/// <c>photo</c> in its field 1.
+/// The JSON string of google.protobuf.FieldMask: <c>user.displayName,photo</c> for the paths <c>user.display_name</c>
+/// and <c>photo</c> in its field 1.
 /// </summary>
 internal static class ProtoFieldMasks
 {
@@ -51,7 +51,8 @@ internal static class ProtoFieldMasks
         {
             if (name.Contains('_', StringComparison.Ordinal))
             {
-                throw new FormatException($"The path '{name}' has an underscore; in JSON the next letter is a capital instead.");
+                throw new FormatException(
+                    $"The path '{name}' has an underscore; in JSON the next letter is a capital instead.");
             }
 
             to.WriteTag(PathsField, ProtoWire.Length);

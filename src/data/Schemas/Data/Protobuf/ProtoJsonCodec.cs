@@ -4,7 +4,8 @@ using System.Text.Json;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Protobuf's JSON mapping. Fields are written in the order of their numbers, so that equal JSON gives equal bytes, as record keys need.
+/// Protobuf's JSON mapping. Fields are written in the order of their numbers, so that equal JSON gives equal bytes, as
+/// record keys need.
 /// </summary>
 internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : ProtoJsonReader(shapes, shape), IJsonCodec
 {
@@ -111,7 +112,8 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             var type = ProtoAny.FindShape(shapes, url);
             if (type is { Form: ProtoForm.Fields })
             {
-                WriteFields(type, json, depth + 1, name => name == "@type" ? JsonMembers.SkippedMember : type.Find(name));
+                WriteFields(
+                    type, json, depth + 1, name => name == "@type" ? JsonMembers.SkippedMember : type.Find(name));
             }
             else
             {
@@ -129,7 +131,10 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
             }
         }
 
-        /// <summary>Writes the "value" member: a message with a special JSON form, or the base64 bytes of a message whose type is unknown.</summary>
+        /// <summary>
+        /// Writes the "value" member: a message with a special JSON form, or the base64 bytes of a message whose type
+        /// is unknown.
+        /// </summary>
         private void WriteAnyValue(ProtoShape? type, string url, JsonElement json, int depth)
         {
             if (!JsonValues.TryGetMember(json, "value", out var value) || json.GetPropertyCount() != 2)
@@ -314,7 +319,8 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
 
         private void WriteMessage(ProtoFieldShape field, JsonElement json, int depth)
         {
-            var shape = field.Message ?? throw new FormatException("The schema does not say what this message consists of.");
+            var shape = field.Message
+                ?? throw new FormatException("The schema does not say what this message consists of.");
             encoder.WriteTag(field.Number, field.Wire);
             if (field.Kind == ProtoKind.Group)
             {

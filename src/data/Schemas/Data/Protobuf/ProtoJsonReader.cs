@@ -4,7 +4,8 @@ using System.Text.Unicode;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Writes data of a message in Protobuf's JSON mapping. Like Confluent's REST proxy, it includes fields that have their default value.
+/// Writes data of a message in Protobuf's JSON mapping. Like Confluent's REST proxy, it includes fields that have their
+/// default value.
 /// </summary>
 /// <param name="showsDefaults">False to write only the fields that are in the data.</param>
 internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsDefaults = true) : IJsonReader
@@ -65,13 +66,16 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
         }
 
-        /// <summary>Reads a message whose JSON is the JSON of its only field, or of the one field that is set.</summary>
+        /// <summary>
+        /// Reads a message whose JSON is the JSON of its only field, or of the one field that is set.
+        /// </summary>
         private void ReadSingleFieldMessage(ProtoShape shape, ReadOnlySpan<byte> data, int depth)
         {
             using var occurrences = ProtoOccurrences.Find(shape, data, depth);
             if (occurrences.Count > 0)
             {
-                ReadField(shape.Fields[occurrences.GetFieldPosition(0)], data, occurrences, 0, occurrences.Count, depth);
+                ReadField(
+                    shape.Fields[occurrences.GetFieldPosition(0)], data, occurrences, 0, occurrences.Count, depth);
             }
             else if (shape.Form == ProtoForm.OnlyField)
             {
@@ -117,7 +121,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             var next = 0;
             while (next < occurrences.Count || alwaysWritten.Length > 0)
             {
-                // Merge the fields in the data with the fields that are always written. Both lists are sorted by position.
+                // Merge the fields in the data with the fields that are always written. Both lists are sorted by
+                // position.
                 var position = occurrences.GetFieldPosition(next);
                 if (alwaysWritten.Length > 0 && alwaysWritten[0].Position <= position)
                 {
@@ -182,7 +187,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
 
         /// <param name="from">The index of the field's first occurrence.</param>
         /// <param name="to">The index after its last occurrence.</param>
-        private void ReadField(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
+        private void ReadField(
+            ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
         {
             if (field.IsMap)
             {
@@ -209,7 +215,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
         }
 
-        private void ReadArray(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
+        private void ReadArray(
+            ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
         {
             json.WriteStartArray();
             var index = 0;
@@ -248,7 +255,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             }
         }
 
-        private void ReadMap(ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
+        private void ReadMap(
+            ProtoFieldShape field, ReadOnlySpan<byte> data, ProtoOccurrences occurrences, int from, int to, int depth)
         {
             if (depth >= ProtoDecoder.MaxDepth)
             {
@@ -306,7 +314,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             return count;
         }
 
-        private static string ReadMapKey(ProtoFieldShape field, ReadOnlySpan<byte> entry, ProtoFieldShape keyField, int depth)
+        private static string ReadMapKey(
+            ProtoFieldShape field, ReadOnlySpan<byte> entry, ProtoFieldShape keyField, int depth)
         {
             using var members = ProtoOccurrences.Find(field.Message!, entry, depth + 1);
             var keyCount = CountKeyOccurrences(members);
@@ -349,11 +358,13 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
 
         private void ReadMessage(ProtoFieldShape field, ReadOnlySpan<byte> content, int depth)
         {
-            var shape = field.Message ?? throw new FormatException("The schema does not say what this message consists of.");
+            var shape = field.Message
+                ?? throw new FormatException("The schema does not say what this message consists of.");
             Read(shape, content, depth + 1);
         }
 
-        private static ReadOnlySpan<byte> ReadTextAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
+        private static ReadOnlySpan<byte> ReadTextAt(
+            ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
         {
             var text = ReadContentAt(field, data, tagStart, depth);
             if (!Utf8.IsValid(text))
@@ -372,7 +383,8 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
             return bits;
         }
 
-        private static ReadOnlySpan<byte> ReadContentAt(ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
+        private static ReadOnlySpan<byte> ReadContentAt(
+            ProtoFieldShape field, ReadOnlySpan<byte> data, int tagStart, int depth)
         {
             var decoder = new ProtoDecoder(data, tagStart);
             decoder.TryReadTag(out _, out var wire);

@@ -2,7 +2,10 @@ using System.Buffers;
 
 namespace Milena.Schemas;
 
-/// <summary>The places at which the known fields of a message occur in its data. Fields may come in any order, and more than once.</summary>
+/// <summary>
+/// The places at which the known fields of a message occur in its data. Fields may come in any order, and more than
+/// once.
+/// </summary>
 internal readonly struct ProtoOccurrences : IDisposable
 {
     // Each occurrence is packed into one number, so that one sort orders by field and then by place in the data:
@@ -30,7 +33,8 @@ internal readonly struct ProtoOccurrences : IDisposable
             var tagStart = decoder.At;
             if (!decoder.TryReadTag(out var number, out var wire) || !decoder.TrySkip(number, wire, depth))
             {
-                throw new FormatException($"The data of '{shape.Name}' is damaged at byte {tagStart} of {data.Length}.");
+                throw new FormatException(
+                    $"The data of '{shape.Name}' is damaged at byte {tagStart} of {data.Length}.");
             }
 
             if (shape.Find(number) is not { } field || !field.Accepts(wire))
@@ -77,7 +81,8 @@ internal readonly struct ProtoOccurrences : IDisposable
     public void Dispose() => ArrayPool<long>.Shared.Return(_occurrences);
 
     /// <summary>
-    /// Setting a member of a oneof clears the other members. A member that is set again later does not get its earlier content back.
+    /// Setting a member of a oneof clears the other members. A member that is set again later does not get its earlier
+    /// content back.
     /// </summary>
     /// <returns>The number of occurrences that remain, at the start of the array.</returns>
     private static int RemoveClearedOneOfMembers(ProtoShape shape, long[] occurrences, int count)

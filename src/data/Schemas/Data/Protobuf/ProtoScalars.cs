@@ -6,7 +6,8 @@ namespace Milena.Schemas;
 /// <summary>Converts numbers, booleans and enums between JSON and their up to 64 bits on the wire.</summary>
 internal static class ProtoScalars
 {
-    private const NumberStyles DecimalStyle = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+    private const NumberStyles DecimalStyle = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint
+        | NumberStyles.AllowExponent;
 
     public static void Write(Utf8JsonWriter json, ProtoFieldShape field, ulong bits)
     {
@@ -28,7 +29,8 @@ internal static class ProtoScalars
                 json.WriteStringValue(name);
                 break;
             case ProtoKind.Int64 or ProtoKind.SInt64 or ProtoKind.SFixed64 or ProtoKind.UInt64 or ProtoKind.Fixed64:
-                // Write 64-bit integers as strings, because programs that read every number as a double would change them.
+                // Write 64-bit integers as strings, because programs that read every number as a double would change
+                // them.
                 json.WriteStringValue(FormatAsString(field, bits));
                 break;
             case ProtoKind.UInt32 or ProtoKind.Fixed32:
@@ -61,8 +63,11 @@ internal static class ProtoScalars
         JsonValueKind.True when field.Kind == ProtoKind.Bool => 1UL,
         JsonValueKind.False when field.Kind == ProtoKind.Bool => 0UL,
         JsonValueKind.Null when field.Enum?.IsNull == true => 0,
-        JsonValueKind.Number when field.Kind != ProtoKind.Bool && TryParseNumber(field, json.GetRawText(), out var bits) => bits,
-        JsonValueKind.String when field.Kind == ProtoKind.Enum && field.Enum!.TryFind(JsonValues.GetString(json), out var number) => (ulong)number,
+        JsonValueKind.Number
+            when field.Kind != ProtoKind.Bool && TryParseNumber(field, json.GetRawText(), out var bits) => bits,
+        JsonValueKind.String
+            when field.Kind == ProtoKind.Enum && field.Enum!.TryFind(JsonValues.GetString(json), out var number) =>
+                (ulong)number,
         JsonValueKind.String when field.Kind is not (ProtoKind.Bool or ProtoKind.Enum)
             && TryParseNumber(field, JsonValues.GetString(json), out var bits) => bits,
         _ => throw new FormatException(
@@ -76,10 +81,14 @@ internal static class ProtoScalars
         "true" when field.Kind == ProtoKind.Bool => 1,
         "false" when field.Kind == ProtoKind.Bool => 0,
         _ when field.Kind != ProtoKind.Bool && TryParseNumber(field, text, out var bits) => bits,
-        _ => throw new FormatException($"The key '{text}' is none of the type '{field.Kind.ToString().ToLowerInvariant()}'."),
+        _ => throw new FormatException(
+            $"The key '{text}' is none of the type '{field.Kind.ToString().ToLowerInvariant()}'."),
     };
 
-    /// <summary>Parses a default from the schema. Returns 0 for an invalid default, because registered schemas are not checked again.</summary>
+    /// <summary>
+    /// Parses a default from the schema. Returns 0 for an invalid default, because registered schemas are not checked
+    /// again.
+    /// </summary>
     public static ulong ParseDefault(ProtoFieldShape field, string word)
     {
         if (word == "true")
@@ -113,8 +122,10 @@ internal static class ProtoScalars
             return TryParseFloating(field.Kind, text, out bits);
         }
 
-        // JSON may write whole numbers as 1.0 or 1e3, so parse a decimal. Its 28 digits are enough for every integer type.
-        if (!decimal.TryParse(text, DecimalStyle, CultureInfo.InvariantCulture, out var number) || number != decimal.Truncate(number)
+        // JSON may write whole numbers as 1.0 or 1e3, so parse a decimal. Its 28 digits are enough for every integer
+        // type.
+        if (!decimal.TryParse(text, DecimalStyle, CultureInfo.InvariantCulture, out var number)
+            || number != decimal.Truncate(number)
             || !IsInRange(field.Kind, number))
         {
             return false;

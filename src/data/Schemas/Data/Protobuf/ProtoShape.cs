@@ -71,7 +71,9 @@ internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, in
 
     public bool IsRequired { get; init; }
 
-    /// <summary>Whether the field distinguishes 0 and the empty string from a missing value. If so, these values are written.</summary>
+    /// <summary>
+    /// Whether the field distinguishes 0 and the empty string from a missing value. If so, these values are written.
+    /// </summary>
     public bool HasPresence { get; init; }
 
     /// <summary>Whether JSON shows the field's default if the data lacks the field.</summary>
@@ -81,7 +83,8 @@ internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, in
     public int OneOf { get; init; } = -1;
 
     /// <summary>
-    /// The default of a number, boolean or enum, as its bits on the wire. Strings and bytes have their default in <c>DefaultText</c>.
+    /// The default of a number, boolean or enum, as its bits on the wire. Strings and bytes have their default in
+    /// <c>DefaultText</c>.
     /// </summary>
     public ulong Default { get; init; }
 
@@ -115,7 +118,9 @@ internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, in
         _ => ProtoWire.Varint,
     };
 
-    /// <summary>Whether the field can have this wire type. Data with another wire type is treated as an unknown field.</summary>
+    /// <summary>
+    /// Whether the field can have this wire type. Data with another wire type is treated as an unknown field.
+    /// </summary>
     public bool Accepts(ProtoWire wire) => wire == Wire || IsPackedEncoding(wire);
 
     private bool IsPackedEncoding(ProtoWire wire) => wire == ProtoWire.Length && IsRepeated && IsScalar;
@@ -124,9 +129,11 @@ internal sealed record ProtoFieldShape(string Name, JsonEncodedText JsonName, in
 internal sealed class ProtoEnumShape(string name, ProtoEnum type)
 {
     private readonly Dictionary<int, string> _names =
-        type.Constants.DistinctBy(constant => constant.Number).ToDictionary(constant => constant.Number, constant => constant.Name);
+        type.Constants.DistinctBy(constant => constant.Number)
+            .ToDictionary(constant => constant.Number, constant => constant.Name);
     private readonly Dictionary<string, int> _numbers =
-        type.Constants.DistinctBy(constant => constant.Name).ToDictionary(constant => constant.Name, constant => constant.Number);
+        type.Constants.DistinctBy(constant => constant.Name)
+            .ToDictionary(constant => constant.Name, constant => constant.Number);
 
     public string Name { get; } = name;
 
@@ -143,7 +150,9 @@ internal sealed class ProtoEnumShape(string name, ProtoEnum type)
     public bool TryFind(string constant, out int number) => _numbers.TryGetValue(constant, out number);
 }
 
-/// <summary>What a codec needs to know about a message. The fields are resolved lazily, because a message may contain itself.</summary>
+/// <summary>
+/// What a codec needs to know about a message. The fields are resolved lazily, because a message may contain itself.
+/// </summary>
 internal sealed class ProtoShape
 {
     /// <summary>Fields with numbers below this are looked up in an array.</summary>

@@ -31,20 +31,26 @@ internal sealed class ProtoShapes(ProtoTypes types)
     private readonly ConcurrentDictionary<ProtoMessage, ProtoShape> _shapes = new(ReferenceEqualityComparer.Instance);
 
     /// <param name="message">A message of the schema's own file.</param>
-    public ProtoShape GetOrCreateShape(ProtoMessage message) => _shapes.TryGetValue(message, out var shape) ? shape : GetOrCreateShape(types.GetMessageType(message));
+    public ProtoShape GetOrCreateShape(ProtoMessage message) =>
+        _shapes.TryGetValue(message, out var shape) ? shape : GetOrCreateShape(types.GetMessageType(message));
 
     /// <param name="name">The full name, including the package.</param>
-    public ProtoShape? Find(string name) => FindType(name, null) is { Message: not null } type ? GetOrCreateShape(type) : null;
+    public ProtoShape? Find(string name) =>
+        FindType(name, null) is { Message: not null } type ? GetOrCreateShape(type) : null;
 
     private ProtoShape GetOrCreateShape(ProtoType type) =>
         _shapes.GetOrAdd(type.Message!, (_, type) => CreateShape(type), type);
 
-    private ProtoShape CreateShape(ProtoType type) => new(type.FullName, GetJsonForm(type), () => CreateFieldShapes(type))
-    {
-        Rules = ReadRules(type.Message!.Options, "(confluent.message_meta)"),
-    };
+    private ProtoShape CreateShape(ProtoType type) =>
+        new(type.FullName, GetJsonForm(type), () => CreateFieldShapes(type))
+        {
+            Rules = ReadRules(type.Message!.Options, "(confluent.message_meta)"),
+        };
 
-    /// <remarks>Also finds well-known types that the schema does not import, because Protobuf's own files use each other's types.</remarks>
+    /// <remarks>
+    /// Also finds well-known types that the schema does not import, because Protobuf's own files use each other's
+    /// types.
+    /// </remarks>
     public ProtoType? FindType(string name, string? scope) => types.Find(name, scope) switch
     {
         null => ProtoDescriptors.WellKnownTypes.Find(name, null),
@@ -53,8 +59,8 @@ internal sealed class ProtoShapes(ProtoTypes types)
     };
 
     /// <remarks>
-    /// A schema may bring its own files with the names of Protobuf's well-known types. Their messages get a special JSON form only if
-    /// they have the same fields.
+    /// A schema may bring its own files with the names of Protobuf's well-known types. Their messages get a special
+    /// JSON form only if they have the same fields.
     /// </remarks>
     private static ProtoForm GetJsonForm(ProtoType type)
     {
@@ -64,7 +70,8 @@ internal sealed class ProtoShapes(ProtoTypes types)
         }
 
         var wellKnown = ProtoDescriptors.WellKnownTypes.Find(type.FullName, null)?.Message;
-        var hasSameFields = wellKnown is not null && GetFieldSignatures(wellKnown).SequenceEqual(GetFieldSignatures(type.Message!));
+        var hasSameFields = wellKnown is not null
+            && GetFieldSignatures(wellKnown).SequenceEqual(GetFieldSignatures(type.Message!));
         return hasSameFields ? form : ProtoForm.Fields;
     }
 
@@ -171,7 +178,8 @@ internal sealed class ProtoShapes(ProtoTypes types)
         return [key, value with { IsRequired = value.IsMessage }];
     }
 
-    private (ProtoKind Kind, ProtoShape? Message, ProtoEnumShape? Enum) ResolveFieldType(ProtoType owner, ProtoField field)
+    private (ProtoKind Kind, ProtoShape? Message, ProtoEnumShape? Enum) ResolveFieldType(
+        ProtoType owner, ProtoField field)
     {
         if (ProtoTypes.Scalars.Contains(field.Type))
         {
@@ -200,7 +208,8 @@ internal sealed class ProtoShapes(ProtoTypes types)
         new(FindMember(rule, "name")?.Text, FindMember(rule, "doc")?.Text, FindMember(rule, "expr")?.Text);
 
     /// <summary>The items of an option's repeated member, which may be set one by one or as a list.</summary>
-    private static IEnumerable<ProtoValue> ReadRepeatedOptionMember(IReadOnlyList<ProtoOption> options, string option, string list) => options
+    private static IEnumerable<ProtoValue> ReadRepeatedOptionMember(
+        IReadOnlyList<ProtoOption> options, string option, string list) => options
         .SelectMany(protoOption => GetAssignedValues(protoOption, option, list))
         .SelectMany(value => value.Items ?? [value]);
 
@@ -239,7 +248,9 @@ internal sealed class ProtoShapes(ProtoTypes types)
         return file is { IsEdition: true } && FindFeature(file, field, "repeated_field_encoding") != "EXPANDED";
     }
 
-    /// <summary>The value of an edition's feature, from the field or else from the file; null for the edition's default.</summary>
+    /// <summary>
+    /// The value of an edition's feature, from the field or else from the file; null for the edition's default.
+    /// </summary>
     private static string? FindFeature(ProtoFile? file, ProtoField field, string feature)
     {
         if (file is not { IsEdition: true })

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>The texts of google.protobuf.Timestamp, <c>2024-02-29T12:00:00.500Z</c>, and of google.protobuf.Duration, <c>1.500s</c>.</summary>
+/// <summary>
+/// The texts of google.protobuf.Timestamp, <c>2024-02-29T12:00:00.500Z</c>, and of google.protobuf.Duration,
+/// <c>1.500s</c>.
+/// </summary>
 /// <remarks>Both messages have seconds as field 1 and nanoseconds as field 2.</remarks>
 internal static class ProtoTimes
 {
@@ -43,11 +46,13 @@ internal static class ProtoTimes
         var hasOppositeSigns = Math.Sign(seconds) * Math.Sign(nanos) < 0;
         if (isTooLong || hasTooManyNanos || hasOppositeSigns)
         {
-            throw new FormatException($"The duration of {seconds} seconds and {nanos} nanoseconds is too long, or has two signs.");
+            throw new FormatException(
+                $"The duration of {seconds} seconds and {nanos} nanoseconds is too long, or has two signs.");
         }
 
         var sign = seconds < 0 || nanos < 0 ? "-" : "";
-        return string.Create(CultureInfo.InvariantCulture, $"{sign}{Math.Abs(seconds)}{FormatFraction(Math.Abs(nanos))}s");
+        return string.Create(
+            CultureInfo.InvariantCulture, $"{sign}{Math.Abs(seconds)}{FormatFraction(Math.Abs(nanos))}s");
     }
 
     /// <exception cref="FormatException">The text is not a valid value.</exception>
@@ -84,7 +89,11 @@ internal static class ProtoTimes
         }
 
         var hasDateAndTime = DateTime.TryParseExact(
-            text[..DateAndTimeLength], "yyyy-MM-dd'T'HH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time);
+            text[..DateAndTimeLength],
+            "yyyy-MM-dd'T'HH:mm:ss",
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.None,
+            out var time);
         if (!hasDateAndTime
             || !TryReadFraction(text[DateAndTimeLength..zoneStart], out nanos)
             || !TryReadZone(text[zoneStart..], out var offsetSeconds))

@@ -1,6 +1,8 @@
 namespace Milena.Schemas;
 
-/// <summary>The names that Confluent's converter writes into Avro schemas, so that Connect's schemas can be restored from them.</summary>
+/// <summary>
+/// The names that Confluent's converter writes into Avro schemas, so that Connect's schemas can be restored from them.
+/// </summary>
 internal static class AvroNames
 {
     public const string Space = "io.confluent.connect.avro";
@@ -8,7 +10,10 @@ internal static class AvroNames
     /// <summary>The name of an unnamed struct. Further ones in the same schema get a number appended.</summary>
     public const string Default = "ConnectDefault";
 
-    /// <summary>The name of the entry records of a map that is written as a list, because Avro's own maps have only strings for keys.</summary>
+    /// <summary>
+    /// The name of the entry records of a map that is written as a list, because Avro's own maps have only strings for
+    /// keys.
+    /// </summary>
     public const string MapEntry = "MapEntry";
     public const string Key = "key";
     public const string Value = "value";
@@ -16,7 +21,10 @@ internal static class AvroNames
     /// <summary>A struct with one field for each branch of a union, of which only one has a value.</summary>
     public const string Union = $"{Space}.Union";
 
-    /// <summary>The schema parameter with the name of the enum that a string came from. Also the prefix of one parameter per symbol.</summary>
+    /// <summary>
+    /// The schema parameter with the name of the enum that a string came from. Also the prefix of one parameter per
+    /// symbol.
+    /// </summary>
     public const string Enum = $"{Space}.Enum";
 
     public const string ConnectType = "connect.type";

@@ -52,8 +52,8 @@ internal sealed class AvroTypes(ValueForm form)
     };
 
     /// <summary>
-    /// The name of the Connect type, if the schema has one and Connect's rules apply. It takes precedence because old converters
-    /// wrote no logical types.
+    /// The name of the Connect type, if the schema has one and Connect's rules apply. It takes precedence because old
+    /// converters wrote no logical types.
     /// </summary>
     private string? FindConnectName(AvroType type) => _rules.IsConnect ? type.TextOf(AvroNames.ConnectName) : null;
 
@@ -117,7 +117,8 @@ internal sealed class AvroTypes(ValueForm form)
 
     private DataType MapRecord(AvroType record)
     {
-        var isUnnamed = record.Name!.Space == AvroNames.Space && record.Name.Name.StartsWith(AvroNames.Default, StringComparison.Ordinal);
+        var isUnnamed = record.Name!.Space == AvroNames.Space
+            && record.Name.Name.StartsWith(AvroNames.Default, StringComparison.Ordinal);
         return new DataType(DataKind.Struct)
         {
             Name = isUnnamed ? null : record.Name.Full,
@@ -160,7 +161,8 @@ internal sealed class AvroTypes(ValueForm form)
     private static DataType ApplyConnectAnnotations(AvroType type, DataType dataType)
     {
         var parameters = new Dictionary<string, string>(dataType.Parameters);
-        if (type.Properties.GetValueOrDefault(AvroNames.ConnectParameters) is { Kind: JsonKind.Object } declaredParameters)
+        if (type.Properties.GetValueOrDefault(AvroNames.ConnectParameters)
+            is { Kind: JsonKind.Object } declaredParameters)
         {
             foreach (var (name, value) in declaredParameters.Members)
             {

@@ -22,7 +22,8 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
 
     /// <summary>Reads the value at the start of the data. Others may follow it.</summary>
     /// <inheritdoc cref="ReadAll"/>
-    public static object? ReadFirst(ReadOnlySpan<byte> data, AvroType schema, DataType type, ValueForm form, out int length)
+    public static object? ReadFirst(
+        ReadOnlySpan<byte> data, AvroType schema, DataType type, ValueForm form, out int length)
     {
         var reader = new AvroValueReader(data, form);
         var value = reader.Read(schema, type);

@@ -4,7 +4,8 @@ using System.Globalization;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Writes values in Avro's binary encoding. A value may have a narrower type than the schema, and a struct may lack fields with defaults.
+/// Writes values in Avro's binary encoding. A value may have a narrower type than the schema, and a struct may lack
+/// fields with defaults.
 /// </summary>
 internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm form)
 {
@@ -49,7 +50,8 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             case (AvroKind.Bytes, _) when ConvertToBytes(schema, type, value) is { } bytes:
                 _encoder.WriteBytes(bytes);
                 break;
-            case (AvroKind.Fixed, _) when ConvertToBytes(schema, type, value) is { } bytes && bytes.Length == schema.Size:
+            case (AvroKind.Fixed, _) when ConvertToBytes(schema, type, value) is { } bytes
+                && bytes.Length == schema.Size:
                 if (bytes.Length == 0)
                 {
                     _encoder.WriteNull();
@@ -57,7 +59,8 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
 
                 _encoder.WriteFixed(bytes);
                 break;
-            case (AvroKind.Array or AvroKind.Map, IReadOnlyDictionary<object, object?> map) when type.Kind == DataKind.Map:
+            case (AvroKind.Array or AvroKind.Map, IReadOnlyDictionary<object, object?> map) when type.Kind
+                == DataKind.Map:
                 WriteMap(schema, type, map);
                 break;
             case (AvroKind.Array, IReadOnlyList<object?> list) when type.Kind == DataKind.List:
@@ -73,11 +76,14 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
                 WriteRecord(schema, type, value);
                 break;
             default:
-                throw new FormatException($"{form.Describe(value)} is no value of the Avro type '{schema.LogicalType ?? schema.BranchName}'.");
+                throw new FormatException(
+                    $"{form.Describe(value)} is no value of the Avro type '{schema.LogicalType ?? schema.BranchName}'.");
         }
     }
 
-    /// <summary>An integer, or a date or time in the unit of the logical type. Null if the value does not fit the schema.</summary>
+    /// <summary>
+    /// An integer, or a date or time in the unit of the logical type. Null if the value does not fit the schema.
+    /// </summary>
     private readonly long? ConvertToInteger(AvroType schema, DataType type, object value)
     {
         var number = value switch
@@ -153,7 +159,9 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
         var (branch, branchType) = ChooseBranch(union, type, name, value);
         if (branch < 0)
         {
-            var problem = value is null ? "A value is missing." : $"No branch of the union takes {form.Describe(value)}.";
+            var problem = value is null
+                ? "A value is missing."
+                : $"No branch of the union takes {form.Describe(value)}.";
             throw new FormatException(problem);
         }
 
@@ -161,7 +169,8 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
         Write(union.Parts[branch], branchType, value);
     }
 
-    private readonly (int Branch, DataType Type) ChooseBranch(AvroType union, DataType type, string? name, object? value)
+    private readonly (int Branch, DataType Type) ChooseBranch(
+        AvroType union, DataType type, string? name, object? value)
     {
         if (value is null)
         {
@@ -179,7 +188,8 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
     }
 
     /// <summary>The branch with this name, or else the first that can hold the value.</summary>
-    private readonly (int Branch, DataType Type) FindAlternative(AvroType union, DataType choice, string? name, object value)
+    private readonly (int Branch, DataType Type) FindAlternative(
+        AvroType union, DataType choice, string? name, object value)
     {
         var firstMatch = (Branch: -1, Type: choice);
         var fieldIndex = 0;
@@ -214,8 +224,10 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
     private readonly bool CanHold(AvroType schema, DataType type, object value) => schema.Kind switch
     {
         AvroKind.Boolean => value is bool,
-        AvroKind.Int => value is int or short or sbyte || form.FindTime(type, value, out _, out _) is DataKind.Date or DataKind.Time,
-        AvroKind.Long => value is long or int or short or sbyte || form.FindTime(type, value, out _, out _) is DataKind.Timestamp,
+        AvroKind.Int => value is int or short or sbyte
+            || form.FindTime(type, value, out _, out _) is DataKind.Date or DataKind.Time,
+        AvroKind.Long =>
+            value is long or int or short or sbyte || form.FindTime(type, value, out _, out _) is DataKind.Timestamp,
         AvroKind.Float => value is float,
         AvroKind.Double => value is float or double,
         AvroKind.String => value is string,

@@ -1,6 +1,8 @@
 namespace Milena.Schemas;
 
-/// <summary>The names that Confluent's converter writes into JSON Schemas, so that Connect's schemas can be restored from them.</summary>
+/// <summary>
+/// The names that Confluent's converter writes into JSON Schemas, so that Connect's schemas can be restored from them.
+/// </summary>
 internal static class JsonSchemaNames
 {
     private const string Space = "io.confluent.connect.json";
@@ -8,7 +10,9 @@ internal static class JsonSchemaNames
     /// <summary>A struct with one field for each alternative, of which one has a value.</summary>
     public const string OneOf = $"{Space}.OneOf";
 
-    /// <summary>The schema parameter that marks a string as an enum. Also the prefix of one parameter per value.</summary>
+    /// <summary>
+    /// The schema parameter that marks a string as an enum. Also the prefix of one parameter per value.
+    /// </summary>
     public const string Enum = $"{Space}.Enum";
 
     public const string Type = "connect.type";

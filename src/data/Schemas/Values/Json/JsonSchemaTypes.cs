@@ -3,10 +3,12 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Maps a JSON Schema to a <see cref="DataType"/>, with the annotations that Confluent's converter writes.</summary>
+/// <summary>
+/// Maps a JSON Schema to a <see cref="DataType"/>, with the annotations that Confluent's converter writes.
+/// </summary>
 /// <remarks>
-/// SQL leaves out the properties and alternatives that it has no type for, and Connect refuses the schema. For SQL, a field is optional if its
-/// schema takes null, and a map's key is optional if the map is a list of entries.
+/// SQL leaves out the properties and alternatives that it has no type for, and Connect refuses the schema. For SQL, a
+/// field is optional if its schema takes null, and a map's key is optional if the map is a list of entries.
 /// </remarks>
 internal sealed class JsonSchemaTypes(TypeRules rules)
 {
@@ -26,11 +28,14 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     /// <exception cref="FormatException">Connect or SQL has no type for the schema.</exception>
     public DataType MapType(JsonSchemaNode node) => FindDataType(node) ?? throw CreateNoTypeError(node);
 
-    private static int? ParseInteger(string? text) => int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static int? ParseInteger(string? text) =>
+        int.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static int? ReadIntegerKeyword(JsonData schema, string keyword) => schema[keyword] is { Kind: JsonKind.Number } json ? ParseInteger(json.Text) : null;
+    private static int? ReadIntegerKeyword(JsonData schema, string keyword) =>
+        schema[keyword] is { Kind: JsonKind.Number } json ? ParseInteger(json.Text) : null;
 
-    private static string TruncateForError(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
+    private static string TruncateForError(string text) =>
+        text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
 
     private FormatException CreateNoTypeError(JsonSchemaNode node) =>
         new($"{rules.User} has no type for the JSON Schema {TruncateForError(JsonSchema.ToJsonText(node.Json))}.");
@@ -38,7 +43,8 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     /// <returns>Null for a type that SQL does not have.</returns>
     private DataType? FindDataType(JsonSchemaNode node)
     {
-        var type = _nesting.GetOrCreateType(node, node.Json.TextOf("title") ?? "of the schema", () => CreateDataType(node));
+        var type = _nesting.GetOrCreateType(
+            node, node.Json.TextOf("title") ?? "of the schema", () => CreateDataType(node));
         if (type is null && rules.IsConnect)
         {
             throw CreateNoTypeError(node);
@@ -53,10 +59,12 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         return node.Kind switch
         {
             JsonSchemaKind.Boolean => ApplyAnnotations(node, new(DataKind.Boolean)),
-            JsonSchemaKind.String when connectType == JsonSchemaNames.Bytes => ApplyAnnotations(node, new(DataKind.Bytes)),
+            JsonSchemaKind.String when connectType == JsonSchemaNames.Bytes =>
+                ApplyAnnotations(node, new(DataKind.Bytes)),
             JsonSchemaKind.String => ApplyAnnotations(node, StringType),
             JsonSchemaKind.Number => ApplyAnnotations(node, MapNumber(node, connectType)),
-            JsonSchemaKind.Enum or JsonSchemaKind.Const => ApplyAnnotations(node, MapEnumValues(node.Json["enum"]?.Items ?? [node.Json["const"]!])),
+            JsonSchemaKind.Enum or JsonSchemaKind.Const =>
+                ApplyAnnotations(node, MapEnumValues(node.Json["enum"]?.Items ?? [node.Json["const"]!])),
             JsonSchemaKind.Array => ApplyAnnotations(node, MapArray(node, connectType)),
             JsonSchemaKind.Object => ApplyAnnotations(node, MapObject(node, connectType)),
             JsonSchemaKind.AllOf => MapAllOf(node),
@@ -65,7 +73,9 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         };
     }
 
-    /// <summary>For Connect, a logical type maps to its underlying type, which <see cref="ApplyAnnotations"/> then names.</summary>
+    /// <summary>
+    /// For Connect, a logical type maps to its underlying type, which <see cref="ApplyAnnotations"/> then names.
+    /// </summary>
     private DataType MapNumber(JsonSchemaNode node, string? connectType)
     {
         if (!rules.IsConnect && FindLogicalType(node.Json) is { } logicalType)
@@ -146,7 +156,9 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         return FindDataType(items) is { } item ? new(DataKind.List) { Item = item } : null;
     }
 
-    /// <summary>An object with only additional properties is a map, because other serializers write dictionaries that way.</summary>
+    /// <summary>
+    /// An object with only additional properties is a map, because other serializers write dictionaries that way.
+    /// </summary>
     private DataType? MapObject(JsonSchemaNode node, string? connectType)
     {
         var properties = node.Json["properties"]?.Members ?? [];
@@ -193,10 +205,13 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         return type.IsOptional || canBeOmitted;
     }
 
-    /// <summary>Several schemas for one value: usually a type and its bounds, or an object and the object that it extends.</summary>
+    /// <summary>
+    /// Several schemas for one value: usually a type and its bounds, or an object and the object that it extends.
+    /// </summary>
     private DataType? MapAllOf(JsonSchemaNode node)
     {
-        var parts = node.Parts.Where(part => part.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional)).ToList();
+        var parts = node.Parts.Where(
+            part => part.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional)).ToList();
         if (parts.Find(part => part.Kind is JsonSchemaKind.Enum) is { } enumPart)
         {
             return FindDataType(enumPart);
@@ -228,7 +243,10 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
 
     private DataType? MapAlternatives(JsonSchemaNode node)
     {
-        var types = node.Parts.Where(part => part.Kind != JsonSchemaKind.Null).Select(FindDataType).OfType<DataType>().ToList();
+        var types = node.Parts.Where(part => part.Kind != JsonSchemaKind.Null)
+            .Select(FindDataType)
+            .OfType<DataType>()
+            .ToList();
         var type = types.Count switch
         {
             0 when !rules.IsConnect => null,
@@ -241,7 +259,8 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
 
     private static DataType CreateChoiceType(List<DataType> alternatives)
     {
-        var fields = alternatives.Select((type, i) => new DataField($"{JsonSchemaNames.OneOf}.field.{i}", type.Optional()));
+        var fields = alternatives.Select(
+            (type, i) => new DataField($"{JsonSchemaNames.OneOf}.field.{i}", type.Optional()));
         return new DataType(DataKind.Choice) { Name = JsonSchemaNames.OneOf, Fields = [.. fields] };
     }
 

@@ -5,11 +5,14 @@ internal static class ProtoNames
 {
     private const string Space = "io.confluent.connect.protobuf";
 
-    /// <summary>The name prefix of a struct that stands for a oneof. It has one field per member, and one of them has a value.</summary>
+    /// <summary>
+    /// The name prefix of a struct that stands for a oneof. It has one field per member, and one of them has a value.
+    /// </summary>
     public const string Union = $"{Space}.Union.";
 
     /// <summary>
-    /// The schema parameter with the name of the enum that a string came from. Also the prefix of the parameters with its constants' numbers.
+    /// The schema parameter with the name of the enum that a string came from. Also the prefix of the parameters with
+    /// its constants' numbers.
     /// </summary>
     public const string Enum = $"{Space}.Enum";
 
@@ -20,7 +23,8 @@ internal static class ProtoNames
     public const string Default = "ConnectDefault";
 
     /// <summary>
-    /// The suffix of the names of ksqlDB's map entries. ksqlDB uses such messages because Protobuf's own maps cannot hold lists or null.
+    /// The suffix of the names of ksqlDB's map entries. ksqlDB uses such messages because Protobuf's own maps cannot
+    /// hold lists or null.
     /// </summary>
     public const string Entry = "Entry";
 

@@ -1,16 +1,22 @@
 namespace Milena.Schemas;
 
 /// <summary>How a field of a message maps to a field of a struct.</summary>
-/// <param name="Type">The type of a single value, even if the field is repeated. For a map it is the type of the map.</param>
+/// <param name="Type">
+/// The type of a single value, even if the field is repeated. For a map it is the type of the map.
+/// </param>
 internal sealed record ProtoFieldPlan(ProtoFieldShape Shape, DataType Type)
 {
-    /// <summary>The message that the field holds: a struct, the entry of a map, or a wrapper around one value.</summary>
+    /// <summary>
+    /// The message that the field holds: a struct, the entry of a map, or a wrapper around one value.
+    /// </summary>
     public ProtoMessagePlan? Message { get; init; }
 
     /// <summary>The position of the value in the struct.</summary>
     public int Place { get; init; }
 
-    /// <summary>For a member of a oneof, its position in the choice that stands at <see cref="Place"/>; otherwise -1.</summary>
+    /// <summary>
+    /// For a member of a oneof, its position in the choice that stands at <see cref="Place"/>; otherwise -1.
+    /// </summary>
     public int Member { get; init; } = -1;
 
     public bool IsMap => Type.Kind == DataKind.Map;

@@ -2,17 +2,22 @@ using System.Globalization;
 
 namespace Milena.Schemas;
 
-/// <summary>Maps Protobuf messages to data types, using the annotations that Confluent's converter puts in schemas.</summary>
+/// <summary>
+/// Maps Protobuf messages to data types, using the annotations that Confluent's converter puts in schemas.
+/// </summary>
 internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
 {
     private readonly TypeNesting<string, ProtoMessagePlan> _nesting = new(rules);
 
     /// <param name="name">The full name of a message.</param>
     /// <exception cref="FormatException">The message holds itself, or the schema does not define it.</exception>
-    public ProtoMessagePlan GetOrCreatePlan(string name) => _nesting.GetOrCreateType(name, name, () => PlanMessage(name));
+    public ProtoMessagePlan GetOrCreatePlan(string name) =>
+        _nesting.GetOrCreateType(name, name, () => PlanMessage(name));
 
     private static int ReadIntegerParameter(ProtoField field, string parameter, int defaultValue) =>
-        int.TryParse(ProtoNames.FindParameter(field, parameter), CultureInfo.InvariantCulture, out var number) ? number : defaultValue;
+        int.TryParse(ProtoNames.FindParameter(field, parameter), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : defaultValue;
 
     private static string FormatNumber(int number) => number.ToString(CultureInfo.InvariantCulture);
 
@@ -30,7 +35,8 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         var fields = new List<DataField>();
         foreach (var oneOf in message.OneOfs)
         {
-            var members = oneOf.Fields.Select((field, i) => PlanField(type, field, shape) with { Place = fields.Count, Member = i }).ToList();
+            var members = oneOf.Fields.Select(
+                (field, i) => PlanField(type, field, shape) with { Place = fields.Count, Member = i }).ToList();
             plans.AddRange(members);
             var choice = new DataType(DataKind.Choice)
             {
@@ -41,7 +47,8 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
             fields.Add(new DataField($"{oneOf.Name}_{FormatNumber(fields.Count)}", choice));
         }
 
-        foreach (var plan in message.Fields.Select(field => PlanField(type, field, shape)).OrderBy(plan => plan.Shape.Number))
+        foreach (var plan in message.Fields.Select(field => PlanField(type, field, shape))
+            .OrderBy(plan => plan.Shape.Number))
         {
             plans.Add(plan with { Place = fields.Count });
             fields.Add(CreateDataField(plan));
@@ -65,7 +72,9 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
         return new DataField(plan.Shape.Name, AnnotateFieldType(listType, plan.Shape));
     }
 
-    /// <summary>Adds the field's number to a type, so that a schema that is derived from it can keep the number.</summary>
+    /// <summary>
+    /// Adds the field's number to a type, so that a schema that is derived from it can keep the number.
+    /// </summary>
     private DataType AnnotateFieldType(DataType type, ProtoFieldShape shape) => type with
     {
         IsOptional = rules.AllFieldsOptional || shape.HasPresence || shape is { IsMessage: true, IsRepeated: false },
@@ -75,7 +84,9 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
     private ProtoFieldPlan PlanField(ProtoType owner, ProtoField field, ProtoShape message)
     {
         var shape = message.Find(field.Number)!;
-        var plan = shape.IsMap ? PlanMap(shape, PlanMapEntry(owner, field, shape.Message!)) : PlanValue(owner, field, shape);
+        var plan = shape.IsMap
+            ? PlanMap(shape, PlanMapEntry(owner, field, shape.Message!))
+            : PlanValue(owner, field, shape);
         if (!rules.IsConnect && IsListOfMapEntries(plan))
         {
             plan = PlanMap(shape, plan.Message!);
@@ -92,9 +103,14 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
     }
 
     private static ProtoFieldPlan PlanMap(ProtoFieldShape shape, ProtoMessagePlan entry) =>
-        new(shape, new DataType(DataKind.Map) { Key = entry.Type.Fields[0].Type, Item = entry.Type.Fields[1].Type }) { Message = entry };
+        new(shape, new DataType(DataKind.Map) { Key = entry.Type.Fields[0].Type, Item = entry.Type.Fields[1].Type })
+        {
+            Message = entry,
+        };
 
-    /// <summary>The entry of one of Protobuf's own maps. A key or value that is absent from it is empty, not null.</summary>
+    /// <summary>
+    /// The entry of one of Protobuf's own maps. A key or value that is absent from it is empty, not null.
+    /// </summary>
     private ProtoMessagePlan PlanMapEntry(ProtoType owner, ProtoField map, ProtoShape entry)
     {
         var keyField = new ProtoField(Label: null, map.KeyType!, "key", Number: 1, Options: []);

@@ -16,7 +16,9 @@ internal sealed class ProtoValueReader(ValueForm form)
     public object Read(ProtoMessagePlan message, DataType type, ReadOnlySpan<byte> data, int depth) =>
         form.OfFields(type, ReadFields(message, data, depth));
 
-    /// <summary>Decodes a number or a boolean. An enum becomes its number, and an unsigned 64-bit integer wraps around.</summary>
+    /// <summary>
+    /// Decodes a number or a boolean. An enum becomes its number, and an unsigned 64-bit integer wraps around.
+    /// </summary>
     public static object DecodeScalar(ProtoKind kind, ulong bits) => kind switch
     {
         ProtoKind.Double => BitConverter.UInt64BitsToDouble(bits),
@@ -86,7 +88,10 @@ internal sealed class ProtoValueReader(ValueForm form)
         return values;
     }
 
-    /// <summary>The value of a field that is absent from the data. Protobuf omits empty and zero values, unless the field tracks presence.</summary>
+    /// <summary>
+    /// The value of a field that is absent from the data. Protobuf omits empty and zero values, unless the field tracks
+    /// presence.
+    /// </summary>
     private object? GetValueOfAbsentField(ProtoFieldPlan field) => field switch
     {
         { IsMap: true } => new Dictionary<object, object?>(),
@@ -193,14 +198,18 @@ internal sealed class ProtoValueReader(ValueForm form)
             {
                 if (field.Type.Kind == DataKind.Date)
                 {
-                    return form.OfNumber(field.Type, new DateOnly((int)numbers[1], (int)numbers[2], (int)numbers[3]).DayNumber - ValueForm.EpochDay);
+                    return form.OfNumber(
+                        field.Type,
+                        new DateOnly((int)numbers[1], (int)numbers[2], (int)numbers[3]).DayNumber - ValueForm.EpochDay);
                 }
 
                 var (seconds, nanos) = field.Type.Kind == DataKind.Time
                     ? ((((numbers[1] * 60) + numbers[2]) * 60) + numbers[3], numbers[4])
                     : (numbers[1], numbers[2]);
-                var (milliseconds, ticks) = Math.DivRem(nanos / TimeSpan.NanosecondsPerTick, TimeSpan.TicksPerMillisecond);
-                return form.OfNumber(field.Type, (long)(((Int128)seconds * TimeSpan.MillisecondsPerSecond) + milliseconds), (int)ticks);
+                var (milliseconds, ticks) = Math.DivRem(
+                    nanos / TimeSpan.NanosecondsPerTick, TimeSpan.TicksPerMillisecond);
+                return form.OfNumber(
+                    field.Type, (long)(((Int128)seconds * TimeSpan.MillisecondsPerSecond) + milliseconds), (int)ticks);
             }
         }
         catch (Exception e) when (e is ArgumentOutOfRangeException or OverflowException)

@@ -3,8 +3,12 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Writes values as Protobuf messages. If a field does not track presence, null becomes 0 or the empty string.</summary>
-/// <remarks>The bytes of a key decide its partition, so what a form writes for a value must not change between versions.</remarks>
+/// <summary>
+/// Writes values as Protobuf messages. If a field does not track presence, null becomes 0 or the empty string.
+/// </summary>
+/// <remarks>
+/// The bytes of a key decide its partition, so what a form writes for a value must not change between versions.
+/// </remarks>
 internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
 {
     /// <param name="value">A struct.</param>
@@ -113,7 +117,9 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         }
     }
 
-    /// <param name="value">Null only for an item of an SQL array. Like ksqlDB, this writes an empty value for it.</param>
+    /// <param name="value">
+    /// Null only for an item of an SQL array. Like ksqlDB, this writes an empty value for it.
+    /// </param>
     private void WriteValue(ProtoFieldPlan field, object? value)
     {
         to.WriteTag(field.Shape.Number, field.Shape.Wire);
@@ -268,7 +274,8 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             case (ProtoKind.Float, float number):
                 return BitConverter.SingleToUInt32Bits(number);
             case (ProtoKind.Enum, string name)
-                when field.Shape.Enum!.TryFind(name, out var constant) || int.TryParse(name, CultureInfo.InvariantCulture, out constant):
+                when field.Shape.Enum!.TryFind(name, out var constant)
+                    || int.TryParse(name, CultureInfo.InvariantCulture, out constant):
                 return (ulong)(long)constant;
             case (_, long or int or short or sbyte) when IsIntegerKind(field.Shape.Kind):
                 return EncodeInteger(field, value);
