@@ -4,20 +4,27 @@ namespace Milena.Connect.Api;
 public class ConnectException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>
-/// The same call may work later: it is repeated with growing pauses, for no longer than <c>errors.retry.timeout</c> where that is set.
+/// The same call may work later: it is repeated with growing pauses, for no longer than <c>errors.retry.timeout</c>
+/// where that is set.
 /// </summary>
 public class RetriableException(string message, Exception? inner = null) : ConnectException(message, inner)
 {
-    /// <summary>The shortest pause before the next call, such as the one that a service asks for. The worker waits a day at most.</summary>
+    /// <summary>
+    /// The shortest pause before the next call, such as the one that a service asks for. The worker waits a day at
+    /// most.
+    /// </summary>
     public TimeSpan RetryAfter { get; init; }
 }
 
-/// <summary>A value does not fit its schema, or bytes cannot be read. <c>errors.tolerance</c> decides what becomes of the record.</summary>
+/// <summary>
+/// A value does not fit its schema, or bytes cannot be read. <c>errors.tolerance</c> decides what becomes of the
+/// record.
+/// </summary>
 public class DataException(string message, Exception? inner = null) : ConnectException(message, inner);
 
 /// <summary>
-/// The other system has rejected a batch because of its size or the data of a record, and is known to have written none of it.
-/// <see cref="BatchSplitter"/> then writes the halves.
+/// The other system has rejected a batch because of its size or the data of a record, and is known to have written none
+/// of it. <see cref="BatchSplitter"/> then writes the halves.
 /// </summary>
 public class BatchRejectedException(string message, Exception? inner = null) : DataException(message, inner);
 

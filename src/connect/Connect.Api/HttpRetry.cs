@@ -30,7 +30,9 @@ public static class HttpRetry
     public static bool IsTemporary(int status) => status is 408 or 425 or 429 or >= 500;
 
     /// <summary>The pause that the header <c>Retry-After</c> asks for; zero without one.</summary>
-    /// <remarks>A date is compared with the response's own <c>Date</c>, so that a difference between the clocks does not count.</remarks>
+    /// <remarks>
+    /// A date is compared with the response's own <c>Date</c>, so that a difference between the clocks does not count.
+    /// </remarks>
     public static TimeSpan RetryAfterOf(HttpResponseMessage response)
     {
         var header = response.Headers.RetryAfter;

@@ -7,16 +7,22 @@ namespace Milena.Connect.Common;
 internal static class ConfigChecks
 {
     /// <summary>A lower limit for an integer setting, for <see cref="ConfigKey.FindProblem"/>.</summary>
-    public static Func<object, string?> AtLeast(long min) => value => ToInt64(value) < min ? $"Write a number of at least {min}" : null;
+    public static Func<object, string?> AtLeast(long min) =>
+        value => ToInt64(value) < min ? $"Write a number of at least {min}" : null;
 
     /// <summary>An inclusive range for an integer setting, for <see cref="ConfigKey.FindProblem"/>.</summary>
     public static Func<object, string?> Between(long min, long max) =>
         value => ToInt64(value) < min || ToInt64(value) > max ? $"Value must be between {min} and {max}" : null;
 
-    /// <summary>Runs code that reads settings, and returns its <see cref="ConfigException"/> as a problem of one setting.</summary>
-    public static List<ConfigProblem> ProblemsOf(string setting, Action read) => ErrorOf(read) is { } error ? [new(setting, error)] : [];
+    /// <summary>
+    /// Runs code that reads settings, and returns its <see cref="ConfigException"/> as a problem of one setting.
+    /// </summary>
+    public static List<ConfigProblem> ProblemsOf(string setting, Action read) =>
+        ErrorOf(read) is { } error ? [new(setting, error)] : [];
 
-    /// <returns>The message of the <see cref="ConfigException"/> that the code throws; null if it throws none.</returns>
+    /// <returns>
+    /// The message of the <see cref="ConfigException"/> that the code throws; null if it throws none.
+    /// </returns>
     public static string? ErrorOf(Action read)
     {
         try

@@ -8,9 +8,13 @@ internal static class SqlServerErrors
     public const int InvalidObjectName = 208;
 
     /// <summary>The driver refuses to connect without it.</summary>
-    public const string Needs = "Install libicu, and start the program with the variable DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false.";
+    public const string Needs =
+        "Install libicu, and start the program with the variable DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false.";
 
-    /// <summary>From this severity on, the connection is gone. On Linux, the driver has no reliable numbers for failures of the network.</summary>
+    /// <summary>
+    /// From this severity on, the connection is gone. On Linux, the driver has no reliable numbers for failures of the
+    /// network.
+    /// </summary>
     private const int FatalSeverity = 20;
 
     private static readonly HashSet<int> TransientErrors =

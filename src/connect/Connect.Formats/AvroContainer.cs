@@ -46,7 +46,8 @@ internal sealed class AvroContainer
         Schema = schema ?? throw CreateDamagedError("it has no schema");
         if (_codec is not ("null" or "deflate" or "snappy" or "zstandard" or "bzip2"))
         {
-            throw new DataException($"{file} has the codec {_codec}, which is not supported. Use null, deflate, snappy, zstandard or bzip2.");
+            throw new DataException(
+                $"{file} has the codec {_codec}, which is not supported. Use null, deflate, snappy, zstandard or bzip2.");
         }
     }
 
@@ -87,8 +88,9 @@ internal sealed class AvroContainer
                 _ => packed,
             };
         }
-        catch (Exception e) when (e is InvalidDataException or ZstdException or SharpZipBaseException or EndOfStreamException
-            or InvalidOperationException or IndexOutOfRangeException)
+        catch (Exception e)
+            when (e is InvalidDataException or ZstdException or SharpZipBaseException or EndOfStreamException
+                or InvalidOperationException or IndexOutOfRangeException)
         {
             // The libraries report damaged input with all of these.
             throw new DataException($"its block cannot be unpacked: {e.Message}", e);
@@ -175,7 +177,8 @@ internal sealed class AvroContainer
     {
         if (length is < 0 or > MaxBlockLength)
         {
-            throw CreateDamagedError($"a block has the length {length}, and at most {MaxBlockLength} bytes are supported");
+            throw CreateDamagedError(
+                $"a block has the length {length}, and at most {MaxBlockLength} bytes are supported");
         }
 
         var bytes = new byte[length];
@@ -212,5 +215,6 @@ internal sealed class AvroContainer
 
     private DataException CreateTruncatedError() => CreateDamagedError("it is cut off");
 
-    private DataException CreateDamagedError(string reason) => new($"{_file} cannot be read as an Avro container file: {reason}.");
+    private DataException CreateDamagedError(string reason) =>
+        new($"{_file} cannot be read as an Avro container file: {reason}.");
 }

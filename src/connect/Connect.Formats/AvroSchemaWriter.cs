@@ -4,7 +4,10 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Formats;
 
-/// <summary>Writes a Connect schema as an Avro schema, with the names that Confluent's converter uses. An instance writes one schema.</summary>
+/// <summary>
+/// Writes a Connect schema as an Avro schema, with the names that Confluent's converter uses. An instance writes one
+/// schema.
+/// </summary>
 /// <remarks>
 /// Subclasses decide on names, defaults and the order of properties: registries and stored objects depend on their
 /// exact text.
@@ -17,11 +20,14 @@ internal abstract class AvroSchemaWriter
     /// <summary>How many names <see cref="NextMapEntryName"/> has returned.</summary>
     protected int MapEntryCount { get; private set; }
 
-    /// <exception cref="DataException">Avro cannot represent the schema, for example because two different structs share a name.</exception>
+    /// <exception cref="DataException">
+    /// Avro cannot represent the schema, for example because two different structs share a name.
+    /// </exception>
     public string Write(Schema schema) => JsonWriting.ToText(json => Write(json, schema));
 
     /// <summary>Avro maps have string keys. Other maps are written as arrays of key-value records.</summary>
-    protected static bool IsAvroMap(Schema schema) => schema.KeySchema is { Type: SchemaType.String, IsOptional: false };
+    protected static bool IsAvroMap(Schema schema) =>
+        schema.KeySchema is { Type: SchemaType.String, IsOptional: false };
 
     protected static string PrimitiveOf(SchemaType type) => type switch
     {
@@ -48,10 +54,15 @@ internal abstract class AvroSchemaWriter
     /// <returns>The full name of the record or enum; null for other types.</returns>
     protected abstract string? NameOf(Schema schema);
 
-    /// <summary>Writes the properties that follow a type's definition: its logical type and Connect's metadata.</summary>
+    /// <summary>
+    /// Writes the properties that follow a type's definition: its logical type and Connect's metadata.
+    /// </summary>
     protected abstract void WriteProperties(Utf8JsonWriter json, Schema schema);
 
-    /// <summary>Defines the key-value record of a map. Each map gets its own record, because key and value types may differ between maps.</summary>
+    /// <summary>
+    /// Defines the key-value record of a map. Each map gets its own record, because key and value types may differ
+    /// between maps.
+    /// </summary>
     protected abstract void WriteMapEntry(Utf8JsonWriter json, Schema map, Field[] fields);
 
     /// <summary>Writes a type, in a union with null if it is optional.</summary>
@@ -107,7 +118,10 @@ internal abstract class AvroSchemaWriter
             case SchemaType.Map:
                 json.WriteString("type", "array");
                 json.WriteStartObject("items");
-                WriteMapEntry(json, schema, [new Field(AvroNames.Key, schema.KeySchema), new Field(AvroNames.Value, schema.ValueSchema)]);
+                WriteMapEntry(
+                    json,
+                    schema,
+                    [new Field(AvroNames.Key, schema.KeySchema), new Field(AvroNames.Value, schema.ValueSchema)]);
                 json.WriteEndObject();
                 break;
             default:

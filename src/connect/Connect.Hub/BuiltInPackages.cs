@@ -6,8 +6,12 @@ namespace Milena.Connect.Hub;
 /// <summary>The plug-ins built into the program, grouped as packages.</summary>
 public static class BuiltInPackages
 {
-    /// <summary>The packages that a worker supplies to its plug-ins. Only the version of the API that plug-ins are written against matters.</summary>
-    public static IReadOnlyDictionary<string, string?> Provided { get; } = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase)
+    /// <summary>
+    /// The packages that a worker supplies to its plug-ins. Only the version of the API that plug-ins are written
+    /// against matters.
+    /// </summary>
+    public static IReadOnlyDictionary<string, string?> Provided { get; } = new Dictionary<string, string?>(
+        StringComparer.OrdinalIgnoreCase)
     {
         ["Milena.Connect.Api"] = typeof(Milena.Connect.Api.Connector).Assembly.GetName().Version!.ToString(3),
         ["Microsoft.Extensions.Logging.Abstractions"] = null,

@@ -6,7 +6,9 @@ using NuGet.Protocol.Core.Types;
 
 namespace Milena.Connect.Hub;
 
-/// <summary>Finds the hash that a feed has published for a package. Feeds such as nuget.org keep it in their catalog.</summary>
+/// <summary>
+/// Finds the hash that a feed has published for a package. Feeds such as nuget.org keep it in their catalog.
+/// </summary>
 internal static class CatalogHash
 {
     /// <returns>SHA-512; null where the feed has none.</returns>

@@ -4,7 +4,8 @@ using NuGet.Frameworks;
 namespace Milena.Connect.Hub;
 
 /// <summary>
-/// Chooses the files of a package that this machine needs: assemblies for its framework, and libraries for its system and processor.
+/// Chooses the files of a package that this machine needs: assemblies for its framework, and libraries for its system
+/// and processor.
 /// </summary>
 internal static class MachineFiles
 {
@@ -64,7 +65,9 @@ internal static class MachineFiles
     private static IEnumerable<string> FilterByNearestFramework(IEnumerable<(string Framework, string Path)> files)
     {
         var groups = files.GroupBy(file => file.Framework)
-            .Select(group => (Framework: NuGetFramework.ParseFolder(group.Key), Paths: group.Select(entry => entry.Path))).ToList();
+            .Select(
+                group => (Framework: NuGetFramework.ParseFolder(group.Key), Paths: group.Select(entry => entry.Path)))
+            .ToList();
         var nearest = new FrameworkReducer().GetNearest(Framework, groups.Select(group => group.Framework));
         return groups.Where(group => group.Framework.Equals(nearest)).SelectMany(group => group.Paths);
     }

@@ -4,8 +4,12 @@ using NuGet.Versioning;
 
 namespace Milena.Connect.Hub;
 
-/// <summary>One file with a package and all packages that it needs, from which any machine can install it without a feed.</summary>
-/// <remarks>A zip file whose entries are the packages as their feeds gave them, named <c>ID/VERSION</c>, the plug-in first.</remarks>
+/// <summary>
+/// One file with a package and all packages that it needs, from which any machine can install it without a feed.
+/// </summary>
+/// <remarks>
+/// A zip file whose entries are the packages as their feeds gave them, named <c>ID/VERSION</c>, the plug-in first.
+/// </remarks>
 public static class PackageBundle
 {
     /// <summary>A fixed timestamp, so that the same packages always give the same bytes.</summary>
@@ -21,11 +25,13 @@ public static class PackageBundle
         var packages = zip.Entries.Select(entry => new PackageCopy(
             new PackageIdentity(entry.FullName.Split('/')[0], NuGetVersion.Parse(entry.Name)),
             file => entry.ExtractToFileAsync(file, cancellation)));
-        return await new PluginInstaller(Path.GetDirectoryName(folder)!).InstallAsync([.. packages], folder, findProblem, cancellation);
+        return await new PluginInstaller(Path.GetDirectoryName(folder)!)
+            .InstallAsync([.. packages], folder, findProblem, cancellation);
     }
 
     /// <exception cref="HubException">A feed does not give a package, or all together are too large.</exception>
-    internal static async Task WriteAsync(IReadOnlyList<ChosenPackage> packages, string bundle, CancellationToken cancellation)
+    internal static async Task WriteAsync(
+        IReadOnlyList<ChosenPackage> packages, string bundle, CancellationToken cancellation)
     {
         var download = $"{bundle}.nupkg";
         var size = 0L;
@@ -33,14 +39,18 @@ public static class PackageBundle
         foreach (var package in packages)
         {
             await package.Feed.DownloadAsync(package.Identity, download, cancellation);
-            await using var source = new FileStream(download, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose);
+            await using var source = new FileStream(
+                download, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose);
             size += source.Length;
             if (size > BoundedStream.MaxPackage)
             {
-                throw new HubException($"{packages[0].Identity} is refused: its packages have more than {BoundedStream.MaxPackage >> 20} MiB.");
+                throw new HubException(
+                    $"{packages[0].Identity} is refused: its packages have more than {BoundedStream.MaxPackage >> 20} MiB.");
             }
 
-            var entry = zip.CreateEntry($"{package.Identity.Id}/{package.Identity.Version.ToNormalizedString()}", CompressionLevel.NoCompression);
+            var entry = zip.CreateEntry(
+                $"{package.Identity.Id}/{package.Identity.Version.ToNormalizedString()}",
+                CompressionLevel.NoCompression);
             entry.LastWriteTime = EntryTimestamp;
             await using var target = await entry.OpenAsync(cancellation);
             await source.CopyToAsync(target, cancellation);

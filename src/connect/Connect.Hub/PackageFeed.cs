@@ -34,32 +34,42 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
     /// <returns>Empty where the feed does not have the package.</returns>
     /// <exception cref="FeedException">The feed does not respond.</exception>
     public Task<List<NuGetVersion>> ListVersionsAsync(string id, CancellationToken cancellation) =>
-        RequestAsync<FindPackageByIdResource, List<NuGetVersion>>(WaitTimeout, cancellation, async (packages, cancellationToken) =>
-        {
-            var versions = await packages.GetAllVersionsAsync(id, _cache, NullLogger.Instance, cancellationToken) ?? [];
-            return [.. versions.Distinct().Order()];
-        });
+        RequestAsync<FindPackageByIdResource, List<NuGetVersion>>(
+            WaitTimeout, cancellation, async (packages, cancellationToken) =>
+            {
+                var versions = await packages.GetAllVersionsAsync(id, _cache, NullLogger.Instance, cancellationToken)
+                    ?? [];
+                return [.. versions.Distinct().Order()];
+            });
 
     /// <exception cref="FeedException">The feed does not respond.</exception>
-    public Task<FindPackageByIdDependencyInfo> GetDependenciesAsync(PackageIdentity package, CancellationToken cancellation) =>
-        RequestAsync<FindPackageByIdResource, FindPackageByIdDependencyInfo>(WaitTimeout, cancellation, async (packages, cancellationToken) =>
-            await packages.GetDependencyInfoAsync(package.Id, package.Version, _cache, NullLogger.Instance, cancellationToken)
-                ?? throw new FeedException($"{Name} lists {package}, and does not have it."));
+    public Task<FindPackageByIdDependencyInfo> GetDependenciesAsync(
+        PackageIdentity package, CancellationToken cancellation) =>
+        RequestAsync<FindPackageByIdResource, FindPackageByIdDependencyInfo>(
+            WaitTimeout, cancellation, async (packages, cancellationToken) =>
+                await packages.GetDependencyInfoAsync(
+                    package.Id, package.Version, _cache, NullLogger.Instance, cancellationToken)
+                    ?? throw new FeedException($"{Name} lists {package}, and does not have it."));
 
     /// <summary>Copies a package into a file, and compares it with the hash that the feed has for it.</summary>
-    /// <exception cref="HubException">The feed does not respond, or the package is not the one that was published.</exception>
+    /// <exception cref="HubException">
+    /// The feed does not respond, or the package is not the one that was published.
+    /// </exception>
     public async Task DownloadAsync(PackageIdentity package, string file, CancellationToken cancellation)
     {
-        await RequestAsync<FindPackageByIdResource, bool>(Timeout.InfiniteTimeSpan, cancellation, async (packages, cancellationToken) =>
-        {
-            await using var stream = new BoundedStream(File.Create(file), BoundedStream.MaxPackage, package.ToString());
-            if (!await packages.CopyNupkgToStreamAsync(package.Id, package.Version, stream, _cache, NullLogger.Instance, cancellationToken))
+        await RequestAsync<FindPackageByIdResource, bool>(
+            Timeout.InfiniteTimeSpan, cancellation, async (packages, cancellationToken) =>
             {
-                throw new FeedException($"{Name} lists {package}, and does not give it.");
-            }
+                await using var stream =
+                    new BoundedStream(File.Create(file), BoundedStream.MaxPackage, package.ToString());
+                if (!await packages.CopyNupkgToStreamAsync(
+                    package.Id, package.Version, stream, _cache, NullLogger.Instance, cancellationToken))
+                {
+                    throw new FeedException($"{Name} lists {package}, and does not give it.");
+                }
 
-            return true;
-        });
+                return true;
+            });
         if (await FindHashAsync(package, cancellation) is { } expected)
         {
             await using var stream = File.OpenRead(file);
@@ -143,7 +153,8 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
 
     /// <summary>Runs a request, and reports its timeout or failure as a <see cref="FeedException"/>.</summary>
     /// <param name="timeout">The timeout for the whole response.</param>
-    private async Task<T> RunWithTimeoutAsync<T>(TimeSpan timeout, CancellationToken cancellation, Func<CancellationToken, Task<T>> request)
+    private async Task<T> RunWithTimeoutAsync<T>(
+        TimeSpan timeout, CancellationToken cancellation, Func<CancellationToken, Task<T>> request)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(timeout);
@@ -157,7 +168,8 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
                 $"{Name} does not respond within {timeout.TotalSeconds:0} s. Check the network, or use another feed or a folder.");
         }
         catch (Exception e)
-            when (e is NuGetProtocolException or HttpRequestException or IOException or UnauthorizedAccessException or InvalidDataException
+            when (e is NuGetProtocolException or HttpRequestException or IOException or UnauthorizedAccessException
+                or InvalidDataException
                 or FormatException or JsonException)
         {
             var cause = e;
@@ -167,7 +179,8 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
             }
 
             throw new FeedException(
-                $"{Name} cannot be used: {cause.Message.TrimEnd('.')}. Check the network, or use another feed or a folder.", e);
+                $"{Name} cannot be used: {cause.Message.TrimEnd('.')}. Check the network, or use another feed or a folder.",
+                e);
         }
     }
 }

@@ -5,15 +5,20 @@ using NuGet.Versioning;
 namespace Milena.Connect.Hub;
 
 /// <summary>A package in the version that is installed, and the feed that gives it.</summary>
-internal sealed record ChosenPackage(PackageIdentity Identity, PackageFeed Feed, IReadOnlyList<PackageDependency> Dependencies);
+internal sealed record ChosenPackage(
+    PackageIdentity Identity, PackageFeed Feed, IReadOnlyList<PackageDependency> Dependencies);
 
-/// <summary>Chooses one version of each package that a plug-in needs: the lowest that all of them accept, as a build does.</summary>
+/// <summary>
+/// Chooses one version of each package that a plug-in needs: the lowest that all of them accept, as a build does.
+/// </summary>
 /// <param name="feeds">
-/// Each package comes from the first feed that has it, so that a later feed cannot slip in a newer version under its name.
+/// Each package comes from the first feed that has it, so that a later feed cannot slip in a newer version under its
+/// name.
 /// </param>
 /// <param name="pluginFeeds">How many of the first feeds are searched for the plug-in itself.</param>
 /// <param name="provided">Packages that the host gives to plug-ins, with their versions; null for any version.</param>
-internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginFeeds, IReadOnlyDictionary<string, string?> provided)
+internal sealed class PackageGraph(
+    IReadOnlyList<PackageFeed> feeds, int pluginFeeds, IReadOnlyDictionary<string, string?> provided)
 {
     private const int MaxPackages = 500;
 
@@ -22,13 +27,19 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
     private static readonly NuGetFramework Framework = NuGetFramework.Parse($"net{Environment.Version.ToString(2)}");
 
-    private readonly Dictionary<string, (PackageFeed? Feed, List<NuGetVersion> Versions)> _versions = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, (PackageFeed? Feed, List<NuGetVersion> Versions)> _versions =
+        new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<PackageIdentity, ChosenPackage> _packages = [];
 
-    /// <param name="version">Null or <c>latest</c> for the newest release, or the newest preview where there is no release.</param>
+    /// <param name="version">
+    /// Null or <c>latest</c> for the newest release, or the newest preview where there is no release.
+    /// </param>
     /// <returns>The package itself first, and those nearest to it next.</returns>
-    /// <exception cref="HubException">There is no such package, or two need a third one in versions that exclude each other.</exception>
-    public async Task<IReadOnlyList<ChosenPackage>> ResolveAsync(string id, string? version, CancellationToken cancellation)
+    /// <exception cref="HubException">
+    /// There is no such package, or two need a third one in versions that exclude each other.
+    /// </exception>
+    public async Task<IReadOnlyList<ChosenPackage>> ResolveAsync(
+        string id, string? version, CancellationToken cancellation)
     {
         var root = await FindRootAsync(id, version, cancellation);
         var chosenVersions = new Dictionary<string, NuGetVersion>(StringComparer.OrdinalIgnoreCase);
@@ -45,9 +56,11 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
     /// <summary>Walks the dependencies with the versions chosen so far.</summary>
     /// <returns>Null if a version was raised, because the dependencies may now differ.</returns>
-    private async Task<List<ChosenPackage>?> WalkDependenciesAsync(PackageIdentity root, Dictionary<string, NuGetVersion> chosenVersions, CancellationToken cancellation)
+    private async Task<List<ChosenPackage>?> WalkDependenciesAsync(
+        PackageIdentity root, Dictionary<string, NuGetVersion> chosenVersions, CancellationToken cancellation)
     {
-        var needs = new Dictionary<string, List<(PackageIdentity By, VersionRange Range)>>(StringComparer.OrdinalIgnoreCase);
+        var needs =
+            new Dictionary<string, List<(PackageIdentity By, VersionRange Range)>>(StringComparer.OrdinalIgnoreCase);
         List<ChosenPackage> packages = [await GetPackageAsync(root, cancellation)];
         // Breadth first: the list grows while it is walked.
         for (var i = 0; i < packages.Count; i++)
@@ -63,9 +76,11 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
                 var isNew = needs.TryAdd(dependency.Id, []);
                 var ranges = needs[dependency.Id];
                 ranges.Add((package.Identity, dependency.VersionRange));
-                if (!chosenVersions.TryGetValue(dependency.Id, out var version) || !dependency.VersionRange.Satisfies(version))
+                if (!chosenVersions.TryGetValue(dependency.Id, out var version)
+                    || !dependency.VersionRange.Satisfies(version))
                 {
-                    chosenVersions[dependency.Id] = await ChooseVersionAsync(dependency.Id, ranges, atLeast: version, cancellation);
+                    chosenVersions[dependency.Id] = await ChooseVersionAsync(
+                        dependency.Id, ranges, atLeast: version, cancellation);
                     if (!isNew)
                     {
                         return null;
@@ -74,7 +89,9 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
 
                 if (isNew)
                 {
-                    packages.Add(await GetPackageAsync(new PackageIdentity(dependency.Id, chosenVersions[dependency.Id]), cancellation));
+                    packages.Add(
+                        await GetPackageAsync(
+                            new PackageIdentity(dependency.Id, chosenVersions[dependency.Id]), cancellation));
                     if (packages.Count > MaxPackages)
                     {
                         throw new HubException($"{root} is refused: it needs more than {MaxPackages} packages.");
@@ -87,12 +104,16 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
     }
 
     private async Task<NuGetVersion> ChooseVersionAsync(
-        string id, List<(PackageIdentity By, VersionRange Range)> needs, NuGetVersion? atLeast, CancellationToken cancellation)
+        string id,
+        List<(PackageIdentity By, VersionRange Range)> needs,
+        NuGetVersion? atLeast,
+        CancellationToken cancellation)
     {
         var (_, versions) = await FindVersionsAsync(id, feeds, cancellation);
         if (versions.Count == 0)
         {
-            throw new HubException($"{needs[0].By} needs {id}, which no source has. Add a feed or a folder that has it.");
+            throw new HubException(
+                $"{needs[0].By} needs {id}, which no source has. Add a feed or a folder that has it.");
         }
 
         var lowestVersion = versions
@@ -122,7 +143,8 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         var (_, versions) = await FindVersionsAsync(id, rootFeeds, cancellation);
         if (versions.Count == 0)
         {
-            throw new HubException($"There is no package {id} in {string.Join(", ", rootFeeds.Select(feed => feed.Name))}. Try: milena connect search");
+            throw new HubException(
+                $"There is no package {id} in {string.Join(", ", rootFeeds.Select(feed => feed.Name))}. Try: milena connect search");
         }
 
         if (wantsLatest)
@@ -165,7 +187,8 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
         {
             var feed = (await FindVersionsAsync(identity.Id, feeds, cancellation)).Feed!;
             var dependencyInfo = await feed.GetDependenciesAsync(identity, cancellation);
-            var group = NuGetFrameworkUtility.GetNearest(dependencyInfo.DependencyGroups, Framework, dependencyGroup => dependencyGroup.TargetFramework);
+            var group = NuGetFrameworkUtility.GetNearest(
+                dependencyInfo.DependencyGroups, Framework, dependencyGroup => dependencyGroup.TargetFramework);
             package = new ChosenPackage(dependencyInfo.PackageIdentity, feed, [.. group?.Packages ?? []]);
             _packages[identity] = package;
         }
@@ -186,7 +209,8 @@ internal sealed class PackageGraph(IReadOnlyList<PackageFeed> feeds, int pluginF
             return true;
         }
 
-        // The API only grows, so an upper bound does not count: three releases called themselves 0.1.0, and their plug-ins may ask for just that.
+        // The API only grows, so an upper bound does not count: three releases called themselves 0.1.0, and their
+        // plug-ins may ask for just that.
         var atLeast = new VersionRange(dependency.VersionRange.MinVersion, dependency.VersionRange.IsMinInclusive);
         // The fourth number of a version only tells builds of the same API apart.
         var build = atLeast.MinVersion?.Revision ?? 0;

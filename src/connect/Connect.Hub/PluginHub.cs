@@ -9,7 +9,8 @@ public sealed class PluginHub : IDisposable
     private readonly List<PackageFeed> _feeds;
 
     /// <param name="sources">
-    /// Addresses of feeds, and folders. Those that NuGet is configured with are asked after them: a plug-in may need packages from there.
+    /// Addresses of feeds, and folders. Those that NuGet is configured with are asked after them: a plug-in may need
+    /// packages from there.
     /// </param>
     /// <exception cref="HubException">A folder does not exist, or NuGet's configuration cannot be read.</exception>
     public PluginHub(IReadOnlyList<string> sources)
@@ -20,7 +21,12 @@ public sealed class PluginHub : IDisposable
     internal PluginHub(IReadOnlyList<string> sources, IReadOnlyList<PackageSource> configured)
     {
         var explicitSources = sources.Select(ParseSource).ToList();
-        _feeds = [.. explicitSources.Concat(configured).DistinctBy(source => source.Source).Select(source => new PackageFeed(source))];
+        _feeds =
+        [
+            .. explicitSources.Concat(configured)
+                .DistinctBy(source => source.Source)
+                .Select(source => new PackageFeed(source)),
+        ];
         PluginFeedCount = explicitSources.Count > 0 ? explicitSources.Count : _feeds.Count;
     }
 
@@ -58,11 +64,19 @@ public sealed class PluginHub : IDisposable
 
     /// <summary>Installs a package with all that it needs, or nothing.</summary>
     /// <param name="version">Null for the newest.</param>
-    /// <param name="provided">Packages that the host gives to plug-ins, with their versions; null for any version. They are not installed.</param>
-    /// <param name="findProblem">Inspects the installed files before workers see them. Returns why they are not a plug-in, or null.</param>
+    /// <param name="provided">
+    /// Packages that the host gives to plug-ins, with their versions; null for any version. They are not installed.
+    /// </param>
+    /// <param name="findProblem">
+    /// Inspects the installed files before workers see them. Returns why they are not a plug-in, or null.
+    /// </param>
     /// <exception cref="HubException">There is no such package, it is refused, or it cannot be written.</exception>
     public async Task<InstalledPlugin> InstallAsync(
-        string id, string? version, PluginInstaller into, IReadOnlyDictionary<string, string?> provided, Func<string, string?> findProblem,
+        string id,
+        string? version,
+        PluginInstaller into,
+        IReadOnlyDictionary<string, string?> provided,
+        Func<string, string?> findProblem,
         CancellationToken cancellation = default)
     {
         var packages = await ResolvePackagesAsync(id, version, provided, cancellation);
@@ -75,7 +89,11 @@ public sealed class PluginHub : IDisposable
     /// <param name="bundle">The file to create. After an error, the caller deletes its folder.</param>
     /// <exception cref="HubException">There is no such package, or it is refused.</exception>
     public async Task DownloadAsync(
-        string id, string? version, IReadOnlyDictionary<string, string?> provided, string bundle, CancellationToken cancellation = default)
+        string id,
+        string? version,
+        IReadOnlyDictionary<string, string?> provided,
+        string bundle,
+        CancellationToken cancellation = default)
     {
         var packages = await ResolvePackagesAsync(id, version, provided, cancellation);
         await PackageBundle.WriteAsync(packages, bundle, cancellation);
@@ -91,7 +109,8 @@ public sealed class PluginHub : IDisposable
             throw new HubException($"'{id}' is no name of a package. Try: milena connect search");
         }
 
-        var packages = await new PackageGraph(_feeds, PluginFeedCount, provided).ResolveAsync(id, version, cancellation);
+        var packages =
+            await new PackageGraph(_feeds, PluginFeedCount, provided).ResolveAsync(id, version, cancellation);
 
         // The id in the package's manifest becomes a folder name, so it must be the id that was validated.
         if (!packages[0].Identity.Id.Equals(id, StringComparison.OrdinalIgnoreCase))

@@ -11,7 +11,9 @@ public sealed record InstalledPlugin(PluginPackage Package, string Folder);
 /// <param name="CopyAsync">Creates the package's file at a path.</param>
 internal sealed record PackageCopy(PackageIdentity Identity, Func<string, Task> CopyAsync);
 
-/// <summary>The plug-ins of one folder: each version of a package lies in a folder of its own, with all that it needs.</summary>
+/// <summary>
+/// The plug-ins of one folder: each version of a package lies in a folder of its own, with all that it needs.
+/// </summary>
 /// <param name="root">As <c>plugin.path</c> names it. It need not exist.</param>
 public sealed class PluginInstaller(string root)
 {
@@ -21,11 +23,14 @@ public sealed class PluginInstaller(string root)
     private const string StagingPrefix = ".installing-";
 
     /// <summary>
-    /// A file that is held open during an installation. It distinguishes the leftovers of a killed process from a running installation.
+    /// A file that is held open during an installation. It distinguishes the leftovers of a killed process from a
+    /// running installation.
     /// </summary>
     private const string LockFileName = "installing";
 
-    /// <summary>The installed plug-ins, ordered by name and version. Folders that were not installed from a package are skipped.</summary>
+    /// <summary>
+    /// The installed plug-ins, ordered by name and version. Folders that were not installed from a package are skipped.
+    /// </summary>
     public IReadOnlyList<InstalledPlugin> List()
     {
         if (!Directory.Exists(root))
@@ -73,7 +78,8 @@ public sealed class PluginInstaller(string root)
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 throw new HubException(
-                    $"{plugin.Folder} cannot be removed: {e.Message.TrimEnd('.')}. On Windows, stop the nodes that use it first.", e);
+                    $"{plugin.Folder} cannot be removed: {e.Message.TrimEnd('.')}. On Windows, stop the nodes that use it first.",
+                    e);
             }
         }
 
@@ -81,13 +87,16 @@ public sealed class PluginInstaller(string root)
     }
 
     /// <summary>Installs a package with all that it needs, or nothing.</summary>
-    /// <param name="findProblem">Inspects the folder before it gets its final name. Returns why it is not a plug-in, or null.</param>
+    /// <param name="findProblem">
+    /// Inspects the folder before it gets its final name. Returns why it is not a plug-in, or null.
+    /// </param>
     /// <exception cref="HubException">It is there already, is refused, or cannot be written.</exception>
     internal async Task<InstalledPlugin> InstallAsync(
         IReadOnlyList<ChosenPackage> packages, Func<string, string?> findProblem, CancellationToken cancellation)
     {
         var identity = packages[0].Identity;
-        var target = Path.Combine(root, FileNames.AvoidDevice($"{identity.Id}.{identity.Version.ToNormalizedString()}"));
+        var target = Path.Combine(
+            root, FileNames.AvoidDevice($"{identity.Id}.{identity.Version.ToNormalizedString()}"));
         if (Directory.Exists(target))
         {
             throw new HubException(
@@ -96,14 +105,18 @@ public sealed class PluginInstaller(string root)
         }
 
         var copies = packages.Select(package =>
-            new PackageCopy(package.Identity, file => package.Feed.DownloadAsync(package.Identity, file, cancellation)));
+            new PackageCopy(
+                package.Identity, file => package.Feed.DownloadAsync(package.Identity, file, cancellation)));
         return await InstallAsync([.. copies], target, findProblem, cancellation);
     }
 
     /// <param name="packages">The plug-in first.</param>
     /// <param name="target">The folder to create below the root.</param>
     internal async Task<InstalledPlugin> InstallAsync(
-        IReadOnlyList<PackageCopy> packages, string target, Func<string, string?> findProblem, CancellationToken cancellation)
+        IReadOnlyList<PackageCopy> packages,
+        string target,
+        Func<string, string?> findProblem,
+        CancellationToken cancellation)
     {
         var identity = packages[0].Identity;
         var stagingFolder = Path.Combine(root, StagingPrefix + Guid.NewGuid().ToString("N"));
@@ -118,7 +131,8 @@ public sealed class PluginInstaller(string root)
                 {
                     var file = Path.Combine(stagingFolder, $"{Guid.NewGuid():N}.nupkg");
                     await package.CopyAsync(file);
-                    await UnpackPackageAsync(package, file, stagingFolder, withManifest: package == packages[0], cancellation);
+                    await UnpackPackageAsync(
+                        package, file, stagingFolder, withManifest: package == packages[0], cancellation);
                     File.Delete(file);
                 }
 
@@ -131,9 +145,12 @@ public sealed class PluginInstaller(string root)
             File.Delete(lockFile);
             DiskSync.SyncFolder(stagingFolder);
             Directory.Move(stagingFolder, target);
-            return ReadInstalledPlugin(target) ?? throw new HubException($"{target} has lost its description. Remove the folder, and install {identity.Id} again.");
+            return ReadInstalledPlugin(target)
+                ?? throw new HubException(
+                    $"{target} has lost its description. Remove the folder, and install {identity.Id} again.");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or PackagingException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or InvalidDataException or PackagingException)
         {
             throw new HubException($"{identity.Id} cannot be installed in {root}: {e.Message}", e);
         }
@@ -148,14 +165,16 @@ public sealed class PluginInstaller(string root)
 
     private void DeleteLeftovers(string except)
     {
-        foreach (var folder in Directory.EnumerateDirectories(root, $"{StagingPrefix}*").Where(folder => folder != except))
+        foreach (var folder in Directory.EnumerateDirectories(root, $"{StagingPrefix}*")
+            .Where(folder => folder != except))
         {
             try
             {
                 if (File.Exists(Path.Combine(folder, LockFileName)))
                 {
                     // Throws while an installation holds the file.
-                    using var lockProbe = new FileStream(Path.Combine(folder, LockFileName), FileMode.Open, FileAccess.Write, FileShare.None);
+                    using var lockProbe = new FileStream(
+                        Path.Combine(folder, LockFileName), FileMode.Open, FileAccess.Write, FileShare.None);
                 }
 
                 Directory.Delete(folder, recursive: true);
@@ -167,13 +186,15 @@ public sealed class PluginInstaller(string root)
         }
     }
 
-    private static async Task UnpackPackageAsync(PackageCopy package, string file, string folder, bool withManifest, CancellationToken cancellation)
+    private static async Task UnpackPackageAsync(
+        PackageCopy package, string file, string folder, bool withManifest, CancellationToken cancellation)
     {
         using var reader = new PackageArchiveReader(file);
         var files = reader.GetFiles().ToList();
         if (files.Find(CanEscapeFolder) is { } escapingPath)
         {
-            throw new HubException($"{package.Identity} is refused: its file '{escapingPath}' would lie outside of the plug-in's folder.");
+            throw new HubException(
+                $"{package.Identity} is refused: its file '{escapingPath}' would lie outside of the plug-in's folder.");
         }
 
         if (await reader.IsSignedAsync(cancellation))
@@ -217,7 +238,9 @@ public sealed class PluginInstaller(string root)
         !path.Contains('/') && path.EndsWith(ManifestExtension, StringComparison.OrdinalIgnoreCase);
 
     private static bool CanEscapeFolder(string path) =>
-        path.Contains('\\', StringComparison.Ordinal) || path.Contains(':', StringComparison.Ordinal) || path.StartsWith('/')
+        path.Contains('\\', StringComparison.Ordinal)
+        || path.Contains(':', StringComparison.Ordinal)
+        || path.StartsWith('/')
             || path.Split('/').Contains("..");
 
     /// <returns>Null for a folder without a package manifest.</returns>
@@ -232,8 +255,10 @@ public sealed class PluginInstaller(string root)
         var id = manifest.GetId();
         var version = manifest.GetVersion().ToNormalizedString();
         // Add the tag: a package that was installed by name need not have it.
-        var package = PluginPackage.Of(id, version, manifest.GetDescription(), $"{PluginPackage.Tag} {manifest.GetTags()}")!;
+        var package =
+            PluginPackage.Of(id, version, manifest.GetDescription(), $"{PluginPackage.Tag} {manifest.GetTags()}")!;
         return new InstalledPlugin(
-            package.With(manifest.GetAuthors(), manifest.GetLicenseMetadata()?.License, manifest.GetProjectUrl()), folder);
+            package.With(manifest.GetAuthors(), manifest.GetLicenseMetadata()?.License, manifest.GetProjectUrl()),
+            folder);
     }
 }

@@ -9,7 +9,8 @@ public enum SupportLevel
 
 /// <summary>A package with plug-ins, as a list shows it.</summary>
 /// <param name="Kinds">Some of <see cref="AllKinds"/>, as its tags say; empty where they say nothing.</param>
-public sealed record PluginPackage(string Id, string Version, string Description, IReadOnlyList<string> Kinds, SupportLevel Support)
+public sealed record PluginPackage(
+    string Id, string Version, string Description, IReadOnlyList<string> Kinds, SupportLevel Support)
 {
     /// <summary>The tag by which packages with plug-ins are found.</summary>
     public const string Tag = "milena-connect";
@@ -32,23 +33,33 @@ public sealed record PluginPackage(string Id, string Version, string Description
     /// <returns>Null for a package without the tag.</returns>
     public static PluginPackage? Of(string id, string version, string? description, string? tags)
     {
-        var tagSet = (tags ?? "").Split(TagSeparators, StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var tagSet = (tags ?? "")
+            .Split(TagSeparators, StringSplitOptions.RemoveEmptyEntries)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
         if (!tagSet.Contains(Tag))
         {
             return null;
         }
 
         // Any publisher can set a tag, so also require Milena's own id prefix.
-        var isBuiltIn = tagSet.Contains(BuiltInTag) && id.StartsWith(BuiltInIdPrefix, StringComparison.OrdinalIgnoreCase);
+        var isBuiltIn = tagSet.Contains(BuiltInTag)
+            && id.StartsWith(BuiltInIdPrefix, StringComparison.OrdinalIgnoreCase);
         var support = isBuiltIn ? SupportLevel.BuiltIn : SupportLevel.Community;
-        return new PluginPackage(id, version, CollapseWhitespace(description), [.. AllKinds.Where(tagSet.Contains)], support);
+        return new PluginPackage(
+            id, version, CollapseWhitespace(description), [.. AllKinds.Where(tagSet.Contains)], support);
     }
 
     /// <summary>The same package with what its publisher says about itself. Empty texts count as none.</summary>
     internal PluginPackage With(string? authors, string? license, string? projectUrl) =>
-        this with { Authors = NormalizeOptionalText(authors), License = NormalizeOptionalText(license), ProjectUrl = NormalizeOptionalText(projectUrl) };
+        this with
+        {
+            Authors = NormalizeOptionalText(authors),
+            License = NormalizeOptionalText(license),
+            ProjectUrl = NormalizeOptionalText(projectUrl),
+        };
 
-    private static string? NormalizeOptionalText(string? text) => CollapseWhitespace(text) is { Length: > 0 } line ? line : null;
+    private static string? NormalizeOptionalText(string? text) =>
+        CollapseWhitespace(text) is { Length: > 0 } line ? line : null;
 
     private static string CollapseWhitespace(string? text) =>
         string.Join(' ', (text ?? "").Split(Whitespace, StringSplitOptions.RemoveEmptyEntries));

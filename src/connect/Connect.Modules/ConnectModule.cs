@@ -7,18 +7,24 @@ using Milena.Host.Modules;
 namespace Milena.Connect.Modules;
 
 /// <summary>The role <c>connect</c>. It needs <see cref="SchemasModule"/>.</summary>
-/// <param name="connectors">The built-in connectors: <c>Files</c> is the assembly <c>Milena.Connectors.Files</c>.</param>
+/// <param name="connectors">
+/// The built-in connectors: <c>Files</c> is the assembly <c>Milena.Connectors.Files</c>.
+/// </param>
 public sealed class ConnectModule(params string[] connectors) : NodeModule
 {
     private const string PluginPath = "milena.connect.plugin-path";
 
     private static readonly SettingSection Worker = new("connect");
 
-    public static ServicePort Port { get; } = new("connect", "connectors", 8083, "connectors are managed over HTTP") { Rights = PortRights.Service };
+    public static ServicePort Port { get; } = new("connect", "connectors", 8083, "connectors are managed over HTTP")
+    {
+        Rights = PortRights.Service,
+    };
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
-    public override IReadOnlyList<string> Keys => [PluginPath, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, .. HubSettings.Keys];
+    public override IReadOnlyList<string> Keys =>
+        [PluginPath, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, .. HubSettings.Keys];
 
     public override IEnumerable<(string Alias, string Key)> Aliases => [("plugin.path", PluginPath)];
 
@@ -26,14 +32,18 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
 
     public override IReadOnlyList<string> Meters => [ConnectMetrics.Name];
 
-    /// <summary>Loads the assemblies on demand, so that a node without connectors keeps none of them in memory.</summary>
-    public IEnumerable<Assembly> LoadBuiltIn() => connectors.Select(connector => Assembly.Load($"Milena.Connectors.{connector}"));
+    /// <summary>
+    /// Loads the assemblies on demand, so that a node without connectors keeps none of them in memory.
+    /// </summary>
+    public IEnumerable<Assembly> LoadBuiltIn() =>
+        connectors.Select(connector => Assembly.Load($"Milena.Connectors.{connector}"));
 
     public override object ReadSettings(GivenSettings given)
     {
         given.CheckKeys(Worker, key => ConnectOptions.CheckKey($"{Worker.Name}.", key));
         var folders = SettingValues.Paths(given.Own.GetValueOrDefault(PluginPath, ""));
-        var workerSettings = given.Section(Worker).ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
+        var workerSettings = given.Section(Worker)
+            .ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
         if (folders.Count == 0)
         {
             var firstDataDirectory = SettingValues.Paths(given.DataDirectory)[0];
@@ -55,12 +65,15 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     }
 
     public override void AddTo(NodeContext node) =>
-        node.Add(new ConnectService(node, node.Configuration.SettingsOf<ConnectSettings>(), LoadBuiltIn(), node.Get<SchemasService>()));
+        node.Add(
+            new ConnectService(
+                node, node.Configuration.SettingsOf<ConnectSettings>(), LoadBuiltIn(), node.Get<SchemasService>()));
 }
 
 /// <param name="Worker">By Kafka's names.</param>
 /// <param name="PluginPath">The folders with plug-ins, at least one.</param>
-public sealed record ConnectSettings(IReadOnlyDictionary<string, string?> Worker, IReadOnlyList<string> PluginPath, HubSettings Hub)
+public sealed record ConnectSettings(
+    IReadOnlyDictionary<string, string?> Worker, IReadOnlyList<string> PluginPath, HubSettings Hub)
 {
     internal IReadOnlyList<string> FileFolders { get; init; } = [];
 

@@ -12,7 +12,8 @@ using Milena.Host.Modules;
 namespace Milena.Connect.Modules;
 
 /// <summary>Runs connectors, and serves the REST interface of Kafka Connect.</summary>
-internal sealed class ConnectService(NodeContext node, ConnectSettings settings, IEnumerable<Assembly> builtIn, SchemasService schemas)
+internal sealed class ConnectService(
+    NodeContext node, ConnectSettings settings, IEnumerable<Assembly> builtIn, SchemasService schemas)
     : OnDemandService(node, ConnectModule.Port)
 {
     private MilenaClient? _client;
@@ -27,13 +28,18 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
 
     public override TimeSpan DrainTimeout => _leaveTimeout ?? base.DrainTimeout;
 
-    /// <summary>Short if the drain has not finished: tasks have had their time, and are now waiting for a cluster that is gone.</summary>
+    /// <summary>
+    /// Short if the drain has not finished: tasks have had their time, and are now waiting for a cluster that is gone.
+    /// </summary>
     public override TimeSpan StopTimeout => TimeSpan.FromSeconds(_leaving.IsCompleted ? 10 : 1);
 
     /// <summary>Null until it is loaded, and where it is switched off.</summary>
     public ConnectServer? Server { get; private set; }
 
-    /// <summary>Only a worker can check its settings. One with a hub fetches the cluster's packages before a connector needs them.</summary>
+    /// <summary>
+    /// Only a worker can check its settings. One with a hub fetches the cluster's packages before a connector needs
+    /// them.
+    /// </summary>
     protected override bool LoadsAtStart => settings.Worker.Count > 0 || settings.Hub.Key is not null;
 
     protected override async Task StartServerAsync(IPEndPoint listen)
@@ -61,8 +67,8 @@ internal sealed class ConnectService(NodeContext node, ConnectSettings settings,
     }
 
     /// <summary>
-    /// Stops the tasks early, because they commit their offsets when they end. When all nodes stop at once, the last one would later find neither the
-    /// group coordinator nor enough replicas.
+    /// Stops the tasks early, because they commit their offsets when they end. When all nodes stop at once, the last
+    /// one would later find neither the group coordinator nor enough replicas.
     /// </summary>
     protected override Task DrainServerAsync()
     {

@@ -8,11 +8,17 @@ namespace Milena.Connect.Modules;
 
 /// <summary>Adapts Connect.Hub for the worker: lists, downloads and unpacks a node's plug-in packages.</summary>
 /// <param name="pluginPath">Folders with installed plug-ins.</param>
-/// <param name="feeds">The operator's feeds. Without any, those that NuGet is configured with are searched, and nothing is installed.</param>
-internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles
+/// <param name="feeds">
+/// The operator's feeds. Without any, those that NuGet is configured with are searched, and nothing is installed.
+/// </param>
+internal sealed class NodePackages(
+    IEnumerable<Assembly> builtIn, IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles
 {
     private readonly Lazy<List<ConnectorPackage>> _builtIn =
-        new(() => [.. BuiltInPackages.List(builtIn).Select(entry => ToConnectorPackage(entry.Package, PackageState.BuiltIn))]);
+        new(() =>
+        [
+            .. BuiltInPackages.List(builtIn).Select(entry => ToConnectorPackage(entry.Package, PackageState.BuiltIn)),
+        ]);
 
     public bool HasFeeds => feeds.Count > 0;
 
@@ -20,7 +26,8 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
     public async Task<ConnectorPackages> FindAsync(bool withFeeds, CancellationToken cancellation)
     {
         var installed = pluginPath.SelectMany(path => new PluginInstaller(path).List())
-            .Select(plugin => ToConnectorPackage(plugin.Package, PackageState.Installed) with { Folder = plugin.Folder });
+            .Select(
+                plugin => ToConnectorPackage(plugin.Package, PackageState.Installed) with { Folder = plugin.Folder });
         List<ConnectorPackage> localPackages = [.. _builtIn.Value, .. installed];
         if (!withFeeds)
         {
@@ -34,7 +41,8 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
             // An installation takes a package from the first feed that has it.
             var feedPackages = packages.DistinctBy(package => package.Id, StringComparer.OrdinalIgnoreCase)
                 .Select(package => ToConnectorPackage(package, PackageState.Available));
-            return new ConnectorPackages([.. localPackages, .. feedPackages], [.. problems.Select(problem => problem.Message)]);
+            return new ConnectorPackages(
+                [.. localPackages, .. feedPackages], [.. problems.Select(problem => problem.Message)]);
         }
         catch (HubException e)
         {
@@ -47,7 +55,8 @@ internal sealed class NodePackages(IEnumerable<Assembly> builtIn, IReadOnlyList<
         if (!HasFeeds)
         {
             throw new RejectedException(
-                StatusCodes.Status409Conflict, $"This node has no {HubSettings.FeedsKey}. Install through a node that has.");
+                StatusCodes.Status409Conflict,
+                $"This node has no {HubSettings.FeedsKey}. Install through a node that has.");
         }
 
         try

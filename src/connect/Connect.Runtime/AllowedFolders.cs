@@ -2,9 +2,14 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The folders within which connectors may name files (<see cref="ConfigKey.IsPath"/>, <see cref="Connector.FindFiles"/>).</summary>
+/// <summary>
+/// The folders within which connectors may name files (<see cref="ConfigKey.IsPath"/>,
+/// <see cref="Connector.FindFiles"/>).
+/// </summary>
 /// <param name="folders">Empty to allow no file.</param>
-/// <param name="isStrict">Whether stored connectors fail with other paths. Otherwise they keep them, so that an upgrade stops none.</param>
+/// <param name="isStrict">
+/// Whether stored connectors fail with other paths. Otherwise they keep them, so that an upgrade stops none.
+/// </param>
 public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
 {
     public const string FoldersKey = "milena.connect.files.folders";
@@ -19,7 +24,9 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         Connector connector, IReadOnlyDictionary<string, string?> settings, Func<string, bool> isStored) =>
         FindForbiddenPaths(connector, settings).Where(problem => isStrict || !isStored(problem.Name));
 
-    /// <summary>Checks a connector or task that starts. Its settings may have reached the config topic in any way.</summary>
+    /// <summary>
+    /// Checks a connector or task that starts. Its settings may have reached the config topic in any way.
+    /// </summary>
     /// <returns>A warning; null if all paths are allowed.</returns>
     /// <exception cref="ConfigException">A path is outside, and the worker is strict.</exception>
     internal string? CheckStart(Connector connector, IReadOnlyDictionary<string, string?> settings)
@@ -42,7 +49,8 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     private static string? ResolveLinks(string path, int linksLeft = MaxLinks)
     {
         var resolvedPath = Path.GetPathRoot(path)!;
-        var names = path[resolvedPath.Length..].Split([Path.DirectorySeparatorChar, Path.AltDirectorySeparatorChar], StringSplitOptions.RemoveEmptyEntries);
+        var names = path[resolvedPath.Length..].Split(
+            [Path.DirectorySeparatorChar, Path.AltDirectorySeparatorChar], StringSplitOptions.RemoveEmptyEntries);
         foreach (var (index, name) in names.Index())
         {
             // One name at a time, because ".." in a link's target applies after the links before it.
@@ -70,13 +78,15 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         return !Path.IsPathRooted(relative) && relative.Split(Path.DirectorySeparatorChar)[0] != "..";
     }
 
-    private IEnumerable<ConfigProblem> FindForbiddenPaths(Connector connector, IReadOnlyDictionary<string, string?> settings)
+    private IEnumerable<ConfigProblem> FindForbiddenPaths(
+        Connector connector, IReadOnlyDictionary<string, string?> settings)
     {
         var files = connector.Config
             .Where(key => key.IsPath)
             .SelectMany(GetPaths, (key, path) => new ConfigFile(key.Name, path));
 
-        // FindFiles needs parsed settings. Skipping it is safe, because a connector with invalid settings does not start.
+        // FindFiles needs parsed settings. Skipping it is safe, because a connector with invalid settings does not
+        // start.
         var isValid = connector.Config.Validate(settings).All(result => result.Errors.Count == 0);
         if (isValid)
         {

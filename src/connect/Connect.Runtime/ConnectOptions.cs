@@ -10,7 +10,9 @@ public sealed record ConnectOptions
     public const string DefaultOffsetTopic = "connect-offsets";
     public const string DefaultStatusTopic = "connect-status";
 
-    /// <summary>Creates the options from Kafka's worker settings, as in <c>connect-distributed.properties</c>.</summary>
+    /// <summary>
+    /// Creates the options from Kafka's worker settings, as in <c>connect-distributed.properties</c>.
+    /// </summary>
     public static ConnectOptions Of(IReadOnlyDictionary<string, string?> settings)
     {
         var options = new ConnectOptions();
@@ -40,8 +42,12 @@ public sealed record ConnectOptions
 
     /// <summary>Creates the options of a standalone worker, as in <c>connect-standalone.properties</c>.</summary>
     /// <param name="settings">They may refer to secrets of their own <c>config.providers</c>.</param>
-    /// <param name="warn">Receives a sentence about each key without effect, and each file of secrets that is not in Unicode.</param>
-    /// <exception cref="Api.ConfigException">A setting is missing, or does not work without a group of workers.</exception>
+    /// <param name="warn">
+    /// Receives a sentence about each key without effect, and each file of secrets that is not in Unicode.
+    /// </param>
+    /// <exception cref="Api.ConfigException">
+    /// A setting is missing, or does not work without a group of workers.
+    /// </exception>
     public static ConnectOptions OfStandalone(IReadOnlyDictionary<string, string?> settings, Action<string> warn)
     {
         WorkerKeys.Standalone.Check(settings.Keys).ToList().ForEach(warn);
@@ -61,8 +67,8 @@ public sealed record ConnectOptions
     }
 
     /// <summary>
-    /// The file with the offsets of sources (<c>offset.storage.file.filename</c>). With it the worker is standalone: it has no group and no topics,
-    /// and forgets its connectors when it ends. Null for a worker of a group.
+    /// The file with the offsets of sources (<c>offset.storage.file.filename</c>). With it the worker is standalone: it
+    /// has no group and no topics, and forgets its connectors when it ends. Null for a worker of a group.
     /// </summary>
     public string? OffsetFile { get; init; }
 
@@ -81,7 +87,9 @@ public sealed record ConnectOptions
     /// <summary>How long a REST request waits while the worker starts, or for another worker.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(90);
 
-    /// <summary>The first pause before a failed connector or task is restarted. It doubles up to <see cref="MaxRestartPause"/>.</summary>
+    /// <summary>
+    /// The first pause before a failed connector or task is restarted. It doubles up to <see cref="MaxRestartPause"/>.
+    /// </summary>
     public TimeSpan MinRestartPause { get; init; } = TimeSpan.FromSeconds(10);
 
     public TimeSpan MaxRestartPause { get; init; } = TimeSpan.FromMinutes(10);
@@ -89,40 +97,52 @@ public sealed record ConnectOptions
     /// <summary>How often a worker checks whether secrets of its connectors have changed.</summary>
     public TimeSpan SecretCheckInterval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The time between two heartbeats in the group of workers. A worker learns of a rebalance with its next heartbeat.</summary>
+    /// <summary>
+    /// The time between two heartbeats in the group of workers. A worker learns of a rebalance with its next heartbeat.
+    /// </summary>
     internal TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>A worker that sends no heartbeat for this long loses its connectors and tasks.</summary>
     internal TimeSpan SessionTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a preview waits for each record. External servers may be slow to deliver the first one.</summary>
+    /// <summary>
+    /// How long a preview waits for each record. External servers may be slow to deliver the first one.
+    /// </summary>
     internal TimeSpan PreviewTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Defaults for connectors, by Kafka's names: <c>key.converter</c>, <c>offset.flush.interval.ms</c>.</summary>
-    public IReadOnlyDictionary<string, string?> Settings { get; init; } = new ReadOnlyDictionary<string, string?>(new Dictionary<string, string?>
-    {
-        ["key.converter"] = "org.apache.kafka.connect.json.JsonConverter",
-        ["key.converter.schemas.enable"] = "false",
-        ["value.converter"] = "org.apache.kafka.connect.json.JsonConverter",
-        ["value.converter.schemas.enable"] = "false",
-        ["header.converter"] = "org.apache.kafka.connect.storage.SimpleHeaderConverter",
-    });
+    /// <summary>
+    /// Defaults for connectors, by Kafka's names: <c>key.converter</c>, <c>offset.flush.interval.ms</c>.
+    /// </summary>
+    public IReadOnlyDictionary<string, string?> Settings { get; init; } = new ReadOnlyDictionary<string, string?>(
+        new Dictionary<string, string?>
+        {
+            ["key.converter"] = "org.apache.kafka.connect.json.JsonConverter",
+            ["key.converter.schemas.enable"] = "false",
+            ["value.converter"] = "org.apache.kafka.connect.json.JsonConverter",
+            ["value.converter.schemas.enable"] = "false",
+            ["header.converter"] = "org.apache.kafka.connect.storage.SimpleHeaderConverter",
+        });
 
-    /// <summary>The log level until <c>/admin/loggers</c> changes it; null for the level of the logger factory.</summary>
+    /// <summary>
+    /// The log level until <c>/admin/loggers</c> changes it; null for the level of the logger factory.
+    /// </summary>
     public LogLevel? LogLevel { get; init; }
 
-    /// <summary>Assemblies with plug-ins, in addition to the built-in ones. Enumerated when a request or connector first needs them.</summary>
+    /// <summary>
+    /// Assemblies with plug-ins, in addition to the built-in ones. Enumerated when a request or connector first needs
+    /// them.
+    /// </summary>
     public IEnumerable<System.Reflection.Assembly> Plugins { get; init; } = [];
 
     /// <summary>
-    /// Folders that hold further plug-ins, or parents of such folders (<c>plugin.path</c>). They are scanned while the worker runs,
-    /// and need not exist yet.
+    /// Folders that hold further plug-ins, or parents of such folders (<c>plugin.path</c>). They are scanned while the
+    /// worker runs, and need not exist yet.
     /// </summary>
     public IReadOnlyList<string> PluginPath { get; init; } = [];
 
     /// <summary>
-    /// Lists plug-in packages for <c>/connector-packages</c>: the local ones and, if the argument is true, those of package feeds. Null if the
-    /// host has no such list.
+    /// Lists plug-in packages for <c>/connector-packages</c>: the local ones and, if the argument is true, those of
+    /// package feeds. Null if the host has no such list.
     /// </summary>
     public Func<bool, CancellationToken, Task<ConnectorPackages>>? FindPackages { get; init; }
 

@@ -10,7 +10,9 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A worker for connectors on any Kafka-compatible cluster, with the REST interface of Kafka Connect.</summary>
+/// <summary>
+/// A worker for connectors on any Kafka-compatible cluster, with the REST interface of Kafka Connect.
+/// </summary>
 /// <remarks>The workers of one group divide the connectors among themselves.</remarks>
 public sealed class ConnectServer : IAsyncDisposable
 {
@@ -56,7 +58,10 @@ public sealed class ConnectServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Binds the address. Requests wait until <see cref="Open"/>, for no longer than <see cref="ConnectOptions.RequestTimeout"/>.</summary>
+    /// <summary>
+    /// Binds the address. Requests wait until <see cref="Open"/>, for no longer than
+    /// <see cref="ConnectOptions.RequestTimeout"/>.
+    /// </summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<ConnectServer> BindAsync(
         IPEndPoint listen, ConnectOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
@@ -74,13 +79,18 @@ public sealed class ConnectServer : IAsyncDisposable
 
     /// <summary>Starts the worker. Call it once.</summary>
     /// <param name="client">The client for the cluster. The caller disposes it after the worker.</param>
-    /// <param name="schemas">For converters that write records with a schema. With null, each of them needs <c>schema.registry.url</c>.</param>
+    /// <param name="schemas">
+    /// For converters that write records with a schema. With null, each of them needs <c>schema.registry.url</c>.
+    /// </param>
     /// <param name="system">Its actors run connectors and tasks.</param>
-    /// <exception cref="Api.ConfigException">The worker's settings are wrong, or its offset file cannot be used.</exception>
+    /// <exception cref="Api.ConfigException">
+    /// The worker's settings are wrong, or its offset file cannot be used.
+    /// </exception>
     public void Open(MilenaClient client, ISchemaRegistry? schemas, ActorSystem system, TimeProvider? time = null)
     {
         LeaveTimeout = WorkerTimes.ReadShutdownTimeout(_options.Settings) + CloseTimeout;
-        var worker = new Worker(client, schemas, system, _host.Address.Authority, _options, _logs, time ?? TimeProvider.System);
+        var worker =
+            new Worker(client, schemas, system, _host.Address.Authority, _options, _logs, time ?? TimeProvider.System);
         worker.Store.LogLevelRequested += (logger, level) => _logs.Set(logger, level);
         worker.Start();
         _opened.SetResult(worker);
@@ -101,8 +111,8 @@ public sealed class ConnectServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops this worker's connectors and tasks and commits their progress. Other workers take them over. Requests are still served until
-    /// <see cref="DisposeAsync"/>.
+    /// Stops this worker's connectors and tasks and commits their progress. Other workers take them over. Requests are
+    /// still served until <see cref="DisposeAsync"/>.
     /// </summary>
     /// <remarks>Not for concurrent calls.</remarks>
     public async Task LeaveAsync()
@@ -114,8 +124,8 @@ public sealed class ConnectServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits nothing, and waits neither
-    /// for the cluster nor for tasks.
+    /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits
+    /// nothing, and waits neither for the cluster nor for tasks.
     /// </summary>
     public Task AbortAsync() => _opened.Task.IsCompletedSuccessfully ? OpenWorker.AbortAsync() : Task.CompletedTask;
 

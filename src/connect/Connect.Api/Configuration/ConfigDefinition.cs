@@ -41,7 +41,9 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     /// <summary>The setting with this name; null if there is none.</summary>
     public ConfigKey? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>Parses settings as users write them. Unknown settings are ignored, because other components may use them.</summary>
+    /// <summary>
+    /// Parses settings as users write them. Unknown settings are ignored, because other components may use them.
+    /// </summary>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public ConfigValues Parse(IReadOnlyDictionary<string, string?> settings)
     {
@@ -55,7 +57,8 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     }
 
     /// <summary>Checks every setting, and reports all errors.</summary>
-    public IReadOnlyList<ConfigResult> Validate(IReadOnlyDictionary<string, string?> settings) => ParseAndValidate(settings, out _);
+    public IReadOnlyList<ConfigResult> Validate(IReadOnlyDictionary<string, string?> settings) =>
+        ParseAndValidate(settings, out _);
 
     /// <summary>The settings in the order in which they were added.</summary>
     public IEnumerator<ConfigKey> GetEnumerator() => _keys.GetEnumerator();
@@ -97,4 +100,5 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
 /// <summary>The result of validating one setting.</summary>
 /// <param name="Value">As it was given, or its default.</param>
 /// <param name="Errors">Empty where nothing is wrong.</param>
-public sealed record ConfigResult(ConfigKey Key, string? Value, IReadOnlyList<string> Errors, IReadOnlyList<string> Recommended, bool IsVisible);
+public sealed record ConfigResult(
+    ConfigKey Key, string? Value, IReadOnlyList<string> Errors, IReadOnlyList<string> Recommended, bool IsVisible);

@@ -64,7 +64,9 @@ public enum ConfigWidth
 /// <param name="Documentation">What it does, in a sentence or two.</param>
 public sealed record ConfigKey(string Name, ConfigType Type, string Documentation)
 {
-    /// <summary>Whether a value must be given. Settings with neither this nor a default are null when they are left out.</summary>
+    /// <summary>
+    /// Whether a value must be given. Settings with neither this nor a default are null when they are left out.
+    /// </summary>
     public bool IsRequired { get; init; }
 
     /// <summary>The default value as a user would write it; null for none.</summary>
@@ -88,7 +90,10 @@ public sealed record ConfigKey(string Name, ConfigType Type, string Documentatio
     /// <summary>The allowed values, compared without regard to case; empty to allow any value.</summary>
     public IReadOnlyList<string> AllowedValues { get; init; } = [];
 
-    /// <summary>Whether the value names a file or folder of the worker's machine. A secured worker confines a connector's to some folders.</summary>
+    /// <summary>
+    /// Whether the value names a file or folder of the worker's machine. A secured worker confines a connector's to
+    /// some folders.
+    /// </summary>
     public bool IsPath { get; init; }
 
     /// <summary>Says what is wrong with a value; null where nothing is.</summary>

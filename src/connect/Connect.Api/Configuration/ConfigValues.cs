@@ -8,7 +8,10 @@ public sealed class ConfigValues
     private readonly ConfigDefinition _definition;
     private readonly IReadOnlyDictionary<string, object?> _values;
 
-    internal ConfigValues(ConfigDefinition definition, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, object?> values)
+    internal ConfigValues(
+        ConfigDefinition definition,
+        IReadOnlyDictionary<string, string?> settings,
+        IReadOnlyDictionary<string, object?> values)
     {
         _definition = definition;
         Settings = settings;
@@ -37,7 +40,8 @@ public sealed class ConfigValues
 
     /// <summary>The value of a setting of type Short, Int or Long.</summary>
     /// <exception cref="ConfigException">The setting has no value.</exception>
-    public long GetLong(string name) => Convert.ToInt64(GetValue(name) ?? throw CreateMissingSettingError(name), CultureInfo.InvariantCulture);
+    public long GetLong(string name) =>
+        Convert.ToInt64(GetValue(name) ?? throw CreateMissingSettingError(name), CultureInfo.InvariantCulture);
 
     /// <inheritdoc cref="GetLong"/>
     public int GetInt(string name) => checked((int)GetLong(name));
@@ -48,7 +52,8 @@ public sealed class ConfigValues
 
     /// <summary>The value of a numeric setting, as a double.</summary>
     /// <exception cref="ConfigException">The setting has no value.</exception>
-    public double GetDouble(string name) => Convert.ToDouble(GetValue(name) ?? throw CreateMissingSettingError(name), CultureInfo.InvariantCulture);
+    public double GetDouble(string name) =>
+        Convert.ToDouble(GetValue(name) ?? throw CreateMissingSettingError(name), CultureInfo.InvariantCulture);
 
     /// <summary>The items of a list; empty if the setting has no value.</summary>
     public IReadOnlyList<string> GetList(string name) => GetValue(name) as IReadOnlyList<string> ?? [];
@@ -63,7 +68,8 @@ public sealed class ConfigValues
         return _values.GetValueOrDefault(name);
     }
 
-    private static ConfigException CreateMissingSettingError(string name) => new($"The required setting \"{name}\" is missing.");
+    private static ConfigException CreateMissingSettingError(string name) =>
+        new($"The required setting \"{name}\" is missing.");
 }
 
 /// <summary>A secret: no log and no response shows it.</summary>

@@ -4,8 +4,8 @@ using System.Numerics;
 namespace Milena.Connect.Api;
 
 /// <summary>
-/// A decimal number of any size: databases have more digits than <see cref="decimal"/>. Its value is <paramref name="Unscaled"/> divided by ten to
-/// the power of <paramref name="Scale"/>.
+/// A decimal number of any size: databases have more digits than <see cref="decimal"/>. Its value is
+/// <paramref name="Unscaled"/> divided by ten to the power of <paramref name="Scale"/>.
 /// </summary>
 /// <remarks>As in Java, 1.0 and 1.00 are not equal: the scale is part of the number.</remarks>
 public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
@@ -17,7 +17,8 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
     {
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(value, bits);
-        var unscaled = new BigInteger((uint)bits[0]) | (new BigInteger((uint)bits[1]) << 32) | (new BigInteger((uint)bits[2]) << 64);
+        var unscaled = new BigInteger((uint)bits[0]) | (new BigInteger((uint)bits[1]) << 32)
+            | (new BigInteger((uint)bits[2]) << 64);
         var isNegative = bits[3] < 0;
         return new BigDecimal(isNegative ? -unscaled : unscaled, value.Scale);
     }
@@ -25,7 +26,10 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
     /// <summary>Converts to .NET's decimal.</summary>
     /// <exception cref="OverflowException">It has more digits than a <see cref="decimal"/>.</exception>
     public static explicit operator decimal(BigDecimal value) =>
-        decimal.Parse(value.ToString(), NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture);
+        decimal.Parse(
+            value.ToString(),
+            NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
+            CultureInfo.InvariantCulture);
 
     /// <summary>Reads a number, in any culture.</summary>
     /// <exception cref="FormatException">The string is not a number such as -12.50 or 1.2E3.</exception>
@@ -40,7 +44,8 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
     }
 
     /// <summary>
-    /// Reads a number such as <c>-12.50</c> or <c>1E+3</c>, in any culture. Returns false for other text, and for an exponent beyond the limit.
+    /// Reads a number such as <c>-12.50</c> or <c>1E+3</c>, in any culture. Returns false for other text, and for an
+    /// exponent beyond the limit.
     /// </summary>
     public static bool TryParse(string text, out BigDecimal value)
     {

@@ -11,7 +11,8 @@ public static class DataValues
         (IReadOnlyDictionary<object, object?> a, IReadOnlyDictionary<object, object?> b) =>
             a.Count == b.Count && a.All(pair => b.TryGetValue(pair.Key, out var value) && AreEqual(pair.Value, value)),
         (string a, string b) => a == b,
-        (IReadOnlyList<object?> a, IReadOnlyList<object?> b) => a.Count == b.Count && a.Zip(b).All(pair => AreEqual(pair.First, pair.Second)),
+        (IReadOnlyList<object?> a, IReadOnlyList<object?> b) =>
+            a.Count == b.Count && a.Zip(b).All(pair => AreEqual(pair.First, pair.Second)),
         _ => Equals(left, right),
     };
 
@@ -24,7 +25,8 @@ public static class DataValues
         {
             if (!schema.IsOptional && schema.Default is null)
             {
-                throw new DataException($"{DescribePlace(place)} must have a value, because its schema is not optional.");
+                throw new DataException(
+                    $"{DescribePlace(place)} must have a value, because its schema is not optional.");
             }
 
             return;
@@ -32,13 +34,16 @@ public static class DataValues
 
         if (!IsOfType(schema, value))
         {
-            throw new DataException($"{DescribePlace(place)} must be {DescribeExpectedType(schema)}, and it is {value.GetType().Name}.");
+            throw new DataException(
+                $"{DescribePlace(place)} must be {DescribeExpectedType(schema)}, and it is {value.GetType().Name}.");
         }
 
         switch (value)
         {
-            case Struct inner when !inner.Schema.Equals(schema) && !StripFieldOptions(inner.Schema).Equals(StripFieldOptions(schema)):
-                throw new DataException($"{DescribePlace(place)} is a struct of another schema: {inner.Schema}, and not {schema}.");
+            case Struct inner when !inner.Schema.Equals(schema)
+                && !StripFieldOptions(inner.Schema).Equals(StripFieldOptions(schema)):
+                throw new DataException(
+                    $"{DescribePlace(place)} is a struct of another schema: {inner.Schema}, and not {schema}.");
             case IReadOnlyList<object?> list when schema.ValueSchema is { } element:
                 foreach (var item in list)
                 {
@@ -46,7 +51,8 @@ public static class DataValues
                 }
 
                 break;
-            case IReadOnlyDictionary<object, object?> map when schema is { KeySchema: { } keys, ValueSchema: { } values }:
+            case IReadOnlyDictionary<object, object?> map when schema
+                is { KeySchema: { } keys, ValueSchema: { } values }:
                 foreach (var (key, item) in map)
                 {
                     Check(keys, key, place);

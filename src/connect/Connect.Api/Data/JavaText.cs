@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Formats values as Java does, because other programs compare the output with that of Kafka's workers.</summary>
+/// <summary>
+/// Formats values as Java does, because other programs compare the output with that of Kafka's workers.
+/// </summary>
 public static class JavaText
 {
     /// <summary>The .NET format of a date as Kafka Connect writes it.</summary>
@@ -17,11 +19,14 @@ public static class JavaText
     /// <summary>Numbers with more digits before the point are written with an exponent.</summary>
     private const int MaxPlainPower = 7;
 
-    /// <summary>Numbers with this many leading zeros after the point (the count is negated) are written with an exponent.</summary>
+    /// <summary>
+    /// Numbers with this many leading zeros after the point (the count is negated) are written with an exponent.
+    /// </summary>
     private const int MinPlainPower = -3;
 
     /// <summary>
-    /// Formats a value. Bytes become Base64 and times ISO 8601, because Java's own strings for them are useless or depend on the machine.
+    /// Formats a value. Bytes become Base64 and times ISO 8601, because Java's own strings for them are useless or
+    /// depend on the machine.
     /// </summary>
     public static string Of(object? value) => value switch
     {
@@ -35,18 +40,23 @@ public static class JavaText
         TimeOnly time => time.ToString(TimeFormat, CultureInfo.InvariantCulture),
         DateTime moment => moment.ToString(TimestampFormat, CultureInfo.InvariantCulture),
         Struct fields => $"Struct{{{string.Join(',', FormatNonNullFields(fields))}}}",
-        IReadOnlyDictionary<object, object?> map => $"{{{string.Join(", ", map.Select(pair => $"{Of(pair.Key)}={Of(pair.Value)}"))}}}",
+        IReadOnlyDictionary<object, object?> map =>
+            $"{{{string.Join(", ", map.Select(pair => $"{Of(pair.Key)}={Of(pair.Value)}"))}}}",
         IReadOnlyList<object?> list => $"[{string.Join(", ", list.Select(Of))}]",
         _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
     };
 
     /// <summary>The shortest text that reads as the same number, with a point as in Java: <c>1.0</c>.</summary>
     public static string Of(double number) =>
-        double.IsFinite(number) ? FormatFinite(number.ToString("R", CultureInfo.InvariantCulture)) : FormatNonFinite(number);
+        double.IsFinite(number)
+            ? FormatFinite(number.ToString("R", CultureInfo.InvariantCulture))
+            : FormatNonFinite(number);
 
     /// <inheritdoc cref="Of(double)"/>
     public static string Of(float number) =>
-        float.IsFinite(number) ? FormatFinite(number.ToString("R", CultureInfo.InvariantCulture)) : FormatNonFinite(number);
+        float.IsFinite(number)
+            ? FormatFinite(number.ToString("R", CultureInfo.InvariantCulture))
+            : FormatNonFinite(number);
 
     private static IEnumerable<string> FormatNonNullFields(Struct fields)
     {

@@ -3,10 +3,13 @@ using System.Text.Json;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Writes dates, times of day and timestamps for <see cref="PlainJson"/>, also those that are given as their number.</summary>
+/// <summary>
+/// Writes dates, times of day and timestamps for <see cref="PlainJson"/>, also those that are given as their number.
+/// </summary>
 internal static class JsonTime
 {
-    public static void Write(Utf8JsonWriter json, JsonTimes form, Schema? schema, object value, Action<Utf8JsonWriter, long> writeNumber)
+    public static void Write(
+        Utf8JsonWriter json, JsonTimes form, Schema? schema, object value, Action<Utf8JsonWriter, long> writeNumber)
     {
         var isText = form is JsonTimes.Text or JsonTimes.PaddedText;
         if (WideTime.Of(schema, value) is not { } time)
@@ -31,7 +34,8 @@ internal static class JsonTime
         }
     }
 
-    private static void WriteTimeOfDay(Utf8JsonWriter json, JsonTimes form, bool isText, object value, Action<Utf8JsonWriter, long> writeNumber)
+    private static void WriteTimeOfDay(
+        Utf8JsonWriter json, JsonTimes form, bool isText, object value, Action<Utf8JsonWriter, long> writeNumber)
     {
         var ticks = value is TimeOnly time ? time.Ticks : (int)value * TimeSpan.TicksPerMillisecond;
         if (!isText)

@@ -4,11 +4,12 @@ using System.Globalization;
 namespace Milena.Connect.Api;
 
 /// <summary>
-/// Types whose schema has a name that Kafka Connect knows. Their values are .NET types; converters write them as the underlying type.
+/// Types whose schema has a name that Kafka Connect knows. Their values are .NET types; converters write them as the
+/// underlying type.
 /// </summary>
 /// <remarks>
-/// A value that the .NET type cannot hold stays the underlying number: dates and timestamps outside of the years 1 to 9999, and the time 24:00.
-/// <see cref="WideTime"/> reads and makes dates and timestamps of both forms.
+/// A value that the .NET type cannot hold stays the underlying number: dates and timestamps outside of the years 1 to
+/// 9999, and the time 24:00. <see cref="WideTime"/> reads and makes dates and timestamps of both forms.
 /// </remarks>
 public static class LogicalTypes
 {
@@ -63,7 +64,10 @@ public static class LogicalTypes
         return WideTime.Of(schema, value) is { FitsDateTime: false };
     }
 
-    /// <summary>Whether a connector may write JSON without schemas, where only the underlying bytes and numbers of these types remain.</summary>
+    /// <summary>
+    /// Whether a connector may write JSON without schemas, where only the underlying bytes and numbers of these types
+    /// remain.
+    /// </summary>
     /// <param name="settings">
     /// The connector's settings. If they name no converter, the worker's is used, which by default writes such JSON.
     /// </param>
@@ -82,7 +86,8 @@ public static class LogicalTypes
     /// <exception cref="DataException">The schema has no scale.</exception>
     public static int ScaleOf(Schema schema)
     {
-        if (!schema.Parameters.TryGetValue(Scale, out var text) || !int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale))
+        if (!schema.Parameters.TryGetValue(Scale, out var text)
+            || !int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale))
         {
             throw new DataException($"The schema {schema} has no parameter '{Scale}'.");
         }

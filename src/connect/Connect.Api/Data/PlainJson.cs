@@ -24,7 +24,10 @@ public enum JsonTimes
     PaddedText,
 }
 
-/// <summary>How floating-point numbers are written. A decimal point keeps readers that infer types from taking 1.0 for an integer.</summary>
+/// <summary>
+/// How floating-point numbers are written. A decimal point keeps readers that infer types from taking 1.0 for an
+/// integer.
+/// </summary>
 public enum JsonFloats
 {
     /// <summary><c>1.0</c> and <c>1E+20</c>.</summary>
@@ -46,20 +49,26 @@ public enum JsonMaps
     /// <summary><c>{"1": "a"}</c></summary>
     Objects,
 
-    /// <summary><c>[{"key": 1, "value": "a"}]</c>. The schema gives the type of the keys, so that empty maps have the same form.</summary>
+    /// <summary>
+    /// <c>[{"key": 1, "value": "a"}]</c>. The schema gives the type of the keys, so that empty maps have the same form.
+    /// </summary>
     Entries,
 
     /// <summary>As <see cref="Entries"/>, also for string keys if the map has a schema.</summary>
     EntriesWithSchema,
 }
 
-/// <summary>Writes values as JSON without schemas. The properties choose among the forms that other systems expect. Immutable.</summary>
+/// <summary>
+/// Writes values as JSON without schemas. The properties choose among the forms that other systems expect. Immutable.
+/// </summary>
 /// <example>
 /// <code>
 /// var line = new PlainJson { Times = JsonTimes.Text }.ToText(record.ValueSchema, record.Value);
 /// </code>
 /// </example>
-/// <remarks>The schema may be null. It matters only for the keys of maps, and for times that are given as numbers.</remarks>
+/// <remarks>
+/// The schema may be null. It matters only for the keys of maps, and for times that are given as numbers.
+/// </remarks>
 public sealed record PlainJson
 {
     private const int MaxNesting = 1000;
@@ -67,9 +76,17 @@ public sealed record PlainJson
     /// <summary>A decimal with a larger scale is written with an exponent: its zeros could fill the memory.</summary>
     private const int MaxPlainScale = 10_000;
 
-    /// <summary>For writers passed to <see cref="Write(Utf8JsonWriter, Schema?, object?)"/>. Letters outside ASCII stay readable.</summary>
+    /// <summary>
+    /// For writers passed to <see cref="Write(Utf8JsonWriter, Schema?, object?)"/>. Letters outside ASCII stay
+    /// readable.
+    /// </summary>
     public static JsonWriterOptions WriterOptions { get; } =
-        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true, MaxDepth = 3 * MaxNesting };
+        new()
+        {
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+            SkipValidation = true,
+            MaxDepth = 3 * MaxNesting,
+        };
 
     /// <summary>How dates, times and timestamps are written.</summary>
     public JsonTimes Times { get; init; }
@@ -83,16 +100,23 @@ public sealed record PlainJson
     /// <summary>Whether decimals are the bytes of their unscaled value in Base64, and not numbers.</summary>
     public bool HasBase64Decimals { get; init; }
 
-    /// <summary>Whether NaN and the infinities are errors, and not the strings <c>NaN</c>, <c>Infinity</c> and <c>-Infinity</c>.</summary>
+    /// <summary>
+    /// Whether NaN and the infinities are errors, and not the strings <c>NaN</c>, <c>Infinity</c> and <c>-Infinity</c>.
+    /// </summary>
     public bool RefusesNonFinite { get; init; }
 
-    /// <summary>Whether half a surrogate pair becomes U+FFFD, for readers that refuse its escape, such as <c>\uD83D</c>.</summary>
+    /// <summary>
+    /// Whether half a surrogate pair becomes U+FFFD, for readers that refuse its escape, such as <c>\uD83D</c>.
+    /// </summary>
     public bool ReplacesLoneSurrogates { get; init; }
 
     /// <summary>Writes bytes; null for Base64.</summary>
     public Action<Utf8JsonWriter, byte[]>? BytesWriter { get; init; }
 
-    /// <summary>Writes the number of a date, a time or a timestamp, where <see cref="Times"/> asks for one; null for its plain digits.</summary>
+    /// <summary>
+    /// Writes the number of a date, a time or a timestamp, where <see cref="Times"/> asks for one; null for its plain
+    /// digits.
+    /// </summary>
     public Action<Utf8JsonWriter, long>? TimeNumberWriter { get; init; }
 
     /// <inheritdoc cref="Write(Utf8JsonWriter, Schema?, object?)"/>
@@ -102,7 +126,9 @@ public sealed record PlainJson
     public string ToText(Schema? schema, object? value) => Encoding.UTF8.GetString(ToUtf8(schema, value).Span);
 
     /// <summary>Writes one value as JSON.</summary>
-    /// <exception cref="DataException">The value has no JSON in this form. The message names the value and what to do.</exception>
+    /// <exception cref="DataException">
+    /// The value has no JSON in this form. The message names the value and what to do.
+    /// </exception>
     public void Write(Utf8JsonWriter json, Schema? schema, object? value) => Write(json, schema, value, 0);
 
     private ReadOnlyMemory<byte> ToUtf8(Schema? schema, object? value, int depth)
@@ -118,7 +144,8 @@ public sealed record PlainJson
     {
         if (depth > MaxNesting)
         {
-            throw new DataException($"The value has more than {MaxNesting} levels, or contains itself. A transform such as Flatten removes levels.");
+            throw new DataException(
+                $"The value has more than {MaxNesting} levels, or contains itself. A transform such as Flatten removes levels.");
         }
 
         switch (value)
@@ -193,7 +220,8 @@ public sealed record PlainJson
                 break;
             case BigDecimal { Scale: > MaxPlainScale or < -MaxPlainScale } number:
                 json.WriteRawValue(
-                    string.Create(CultureInfo.InvariantCulture, $"{number.Unscaled}E{-(long)number.Scale}"), skipInputValidation: true);
+                    string.Create(CultureInfo.InvariantCulture, $"{number.Unscaled}E{-(long)number.Scale}"),
+                    skipInputValidation: true);
                 break;
             case BigDecimal or decimal or BigInteger or ulong or uint or ushort or byte:
                 json.WriteRawValue(Convert.ToString(value, CultureInfo.InvariantCulture)!, skipInputValidation: true);
@@ -210,7 +238,9 @@ public sealed record PlainJson
 
     private void WriteFloat(Utf8JsonWriter json, object value)
     {
-        var text = Floats == JsonFloats.Java ? JavaText.Of(value) : Convert.ToString(value, CultureInfo.InvariantCulture)!;
+        var text = Floats == JsonFloats.Java
+            ? JavaText.Of(value)
+            : Convert.ToString(value, CultureInfo.InvariantCulture)!;
         if (double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)))
         {
             var needsPoint = Floats != JsonFloats.Shortest && !text.AsSpan().ContainsAny('.', 'E');
@@ -220,7 +250,8 @@ public sealed record PlainJson
 
         if (RefusesNonFinite)
         {
-            throw new DataException($"{text} is no number in JSON. The transform Cast makes a string of its field, and ReplaceField drops it.");
+            throw new DataException(
+                $"{text} is no number in JSON. The transform Cast makes a string of its field, and ReplaceField drops it.");
         }
 
         json.WriteStringValue(text);
@@ -253,13 +284,15 @@ public sealed record PlainJson
     }
 
     /// <summary>Builds an object's JSON by hand, because <see cref="Utf8JsonWriter"/> takes no escaped names.</summary>
-    private void WriteRawObject(Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map, int depth)
+    private void WriteRawObject(
+        Utf8JsonWriter json, Schema? schema, IReadOnlyDictionary<object, object?> map, int depth)
     {
         var raw = new ArrayBufferWriter<byte>();
         foreach (var (key, item) in map)
         {
             raw.Write(raw.WrittenCount == 0 ? "{"u8 : ","u8);
-            Encoding.UTF8.GetBytes($"{QuoteWithEscapedSurrogates(FormatPropertyName(schema?.KeySchema, key, depth))}:", raw);
+            Encoding.UTF8.GetBytes(
+                $"{QuoteWithEscapedSurrogates(FormatPropertyName(schema?.KeySchema, key, depth))}:", raw);
             raw.Write(ToUtf8(schema?.ValueSchema, item, depth).Span);
         }
 
@@ -292,7 +325,10 @@ public sealed record PlainJson
         json.WriteEndArray();
     }
 
-    /// <summary>A key of a map as a name: its JSON without quotes around it. Bytes are their text, or Base64 if they are no UTF-8.</summary>
+    /// <summary>
+    /// A key of a map as a name: its JSON without quotes around it. Bytes are their text, or Base64 if they are no
+    /// UTF-8.
+    /// </summary>
     private string FormatPropertyName(Schema? schema, object key, int depth)
     {
         switch (key)
@@ -314,7 +350,9 @@ public sealed record PlainJson
         }
     }
 
-    /// <summary>Whether the text has half a surrogate pair to keep, which <see cref="Utf8JsonWriter"/> would replace.</summary>
+    /// <summary>
+    /// Whether the text has half a surrogate pair to keep, which <see cref="Utf8JsonWriter"/> would replace.
+    /// </summary>
     private bool HasLoneSurrogateToKeep(ReadOnlySpan<char> text)
     {
         if (ReplacesLoneSurrogates)

@@ -42,10 +42,14 @@ public sealed record Schema(SchemaType Type)
     /// <summary>Whether the value may be null.</summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>The name of a struct, or of a logical type such as <see cref="LogicalTypes.Timestamp"/>; null for none.</summary>
+    /// <summary>
+    /// The name of a struct, or of a logical type such as <see cref="LogicalTypes.Timestamp"/>; null for none.
+    /// </summary>
     public string? Name { get; init; }
 
-    /// <summary>The version that the source gives the schema; null if it gives none. It is not a registry's version.</summary>
+    /// <summary>
+    /// The version that the source gives the schema; null if it gives none. It is not a registry's version.
+    /// </summary>
     public int? Version { get; init; }
 
     /// <summary>A description for people; null if there is none.</summary>
@@ -85,10 +89,12 @@ public sealed record Schema(SchemaType Type)
     public static Schema OfArray(Schema element) => new(SchemaType.Array) { ValueSchema = element };
 
     /// <summary>A required map whose keys and values have the given schemas.</summary>
-    public static Schema OfMap(Schema key, Schema value) => new(SchemaType.Map) { KeySchema = key, ValueSchema = value };
+    public static Schema OfMap(Schema key, Schema value) =>
+        new(SchemaType.Map) { KeySchema = key, ValueSchema = value };
 
     /// <summary>A required struct with these fields, in this order. The name may be null.</summary>
-    public static Schema OfStruct(string? name, params IReadOnlyList<Field> fields) => new(SchemaType.Struct) { Name = name, Fields = fields };
+    public static Schema OfStruct(string? name, params IReadOnlyList<Field> fields) =>
+        new(SchemaType.Struct) { Name = name, Fields = fields };
 
     /// <summary>A copy that also allows null.</summary>
     public Schema Optional() => IsOptional ? this : this with { IsOptional = true };

@@ -59,7 +59,9 @@ public sealed class Struct : IEquatable<Struct>
 
     /// <summary>Whether the schemas and all values are equal.</summary>
     public bool Equals(Struct? other) =>
-        other is not null && Schema.Equals(other.Schema) && _values.Zip(other._values).All(pair => DataValues.AreEqual(pair.First, pair.Second));
+        other is not null
+        && Schema.Equals(other.Schema)
+        && _values.Zip(other._values).All(pair => DataValues.AreEqual(pair.First, pair.Second));
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Struct);

@@ -3,12 +3,16 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connect.Api;
 
-/// <summary>A date with a time of day in any year: Kafka's types and databases have more years than <see cref="DateTime"/>.</summary>
+/// <summary>
+/// A date with a time of day in any year: Kafka's types and databases have more years than <see cref="DateTime"/>.
+/// </summary>
 /// <remarks>The calendar is that of ISO 8601: Gregorian at all times, and the year 0 is 1 BC.</remarks>
 /// <param name="Ticks">Since 1970, in units of 100 nanoseconds.</param>
 public readonly partial record struct WideTime(Int128 Ticks)
 {
-    /// <summary>The calendar repeats after 400 years, so <see cref="DateTime"/> can do the arithmetic for every year.</summary>
+    /// <summary>
+    /// The calendar repeats after 400 years, so <see cref="DateTime"/> can do the arithmetic for every year.
+    /// </summary>
     private const int YearsPerCycle = 400;
     private const long TicksPerCycle = 146_097 * TimeSpan.TicksPerDay;
 
@@ -31,7 +35,9 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// <summary>The closest time that a <see cref="DateTime"/> holds, marked as UTC.</summary>
     public DateTime Clamped => new((long)Int128.Clamp(Ticks, FirstTicks, LastTicks) - FirstTicks, DateTimeKind.Utc);
 
-    /// <summary>The same day and time in the closest year that a <see cref="DateTime"/> holds and that has the same calendar.</summary>
+    /// <summary>
+    /// The same day and time in the closest year that a <see cref="DateTime"/> holds and that has the same calendar.
+    /// </summary>
     public DateTime Folded => new WideTime(Ticks - ((Int128)Cycles * TicksPerCycle)).Clamped;
 
     /// <summary>The year, which may lie outside 1 to 9999.</summary>
@@ -66,7 +72,8 @@ public readonly partial record struct WideTime(Int128 Ticks)
     public static implicit operator WideTime(DateTime time) => new(time.Ticks + FirstTicks);
 
     /// <summary>A time that much later. An infinite time stays as it is.</summary>
-    public static WideTime operator +(WideTime time, TimeSpan span) => time.IsInfinite ? time : new(time.Ticks + span.Ticks);
+    public static WideTime operator +(WideTime time, TimeSpan span) =>
+        time.IsInfinite ? time : new(time.Ticks + span.Ticks);
 
     /// <summary>A time that much earlier. An infinite time stays as it is.</summary>
     public static WideTime operator -(WideTime time, TimeSpan span) => time + -span;
@@ -82,7 +89,8 @@ public readonly partial record struct WideTime(Int128 Ticks)
 
     /// <summary>The time that a number of milliseconds stands for.</summary>
     /// <param name="milliseconds">Since 1970.</param>
-    public static WideTime OfMilliseconds(long milliseconds) => new((Int128)milliseconds * TimeSpan.TicksPerMillisecond);
+    public static WideTime OfMilliseconds(long milliseconds) =>
+        new((Int128)milliseconds * TimeSpan.TicksPerMillisecond);
 
     /// <summary>The start of a day of the Gregorian calendar.</summary>
     /// <exception cref="ArgumentOutOfRangeException">There is no such day.</exception>
@@ -94,7 +102,9 @@ public readonly partial record struct WideTime(Int128 Ticks)
         return new(foldedDate.Ticks + ((Int128)(cycles - 1) * TicksPerCycle));
     }
 
-    /// <summary>The time that a value of <see cref="LogicalTypes.Date"/> or <see cref="LogicalTypes.Timestamp"/> stands for.</summary>
+    /// <summary>
+    /// The time that a value of <see cref="LogicalTypes.Date"/> or <see cref="LogicalTypes.Timestamp"/> stands for.
+    /// </summary>
     /// <returns>Null for other values.</returns>
     public static WideTime? Of(Schema? schema, object? value) => value switch
     {
@@ -105,7 +115,10 @@ public readonly partial record struct WideTime(Int128 Ticks)
         _ => default(WideTime?),
     };
 
-    /// <summary>Reads ISO 8601 and PostgreSQL's form of it: <c>+20000-01-31T23:59:59.5Z</c>, <c>0044-03-15 BC</c>, <c>infinity</c>.</summary>
+    /// <summary>
+    /// Reads ISO 8601 and PostgreSQL's form of it: <c>+20000-01-31T23:59:59.5Z</c>, <c>0044-03-15 BC</c>,
+    /// <c>infinity</c>.
+    /// </summary>
     /// <param name="time">As it is written, without regard to the offset.</param>
     /// <param name="offset">The distance from UTC; null where the text has none.</param>
     public static bool TryParse(string text, out WideTime time, out TimeSpan? offset)
@@ -121,13 +134,17 @@ public readonly partial record struct WideTime(Int128 Ticks)
         var year = match.Groups["bc"].Success ? 1 - ParseGroup("year") : ParseGroup("year");
         var month = ParseGroup("month");
         var day = ParseGroup("day");
-        if (month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth((year % YearsPerCycle) + YearsPerCycle, month))
+        if (month is < 1 or > 12
+            || day < 1
+            || day > DateTime.DaysInMonth((year % YearsPerCycle) + YearsPerCycle, month))
         {
             return false;
         }
 
-        var fraction = int.Parse(match.Groups["fraction"].Value.PadRight(7, '0').AsSpan(0, 7), CultureInfo.InvariantCulture);
-        time = OfDate(year, month, day) + new TimeSpan(ParseGroup("hour"), ParseGroup("minute"), ParseGroup("second")) + new TimeSpan(fraction);
+        var fraction = int.Parse(
+            match.Groups["fraction"].Value.PadRight(7, '0').AsSpan(0, 7), CultureInfo.InvariantCulture);
+        time = OfDate(year, month, day) + new TimeSpan(ParseGroup("hour"), ParseGroup("minute"), ParseGroup("second"))
+            + new TimeSpan(fraction);
         if (match.Groups["zone"] is { Success: true, Value: var zone })
         {
             var sign = zone[0] == '-' ? -1 : 1;
@@ -152,7 +169,9 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// <summary>The value for a field of <see cref="LogicalTypes.Timestamp"/>.</summary>
     public object ToTimestamp() => FitsDateTime ? Clamped : Milliseconds;
 
-    /// <summary>Writes the date as ISO 8601 does, with a sign before years that need one. Infinite times are words.</summary>
+    /// <summary>
+    /// Writes the date as ISO 8601 does, with a sign before years that need one. Infinite times are words.
+    /// </summary>
     /// <param name="timeFormat">A format of <see cref="DateTime"/> for what follows the date.</param>
     public string ToString(string timeFormat)
     {

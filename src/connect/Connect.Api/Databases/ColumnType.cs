@@ -52,7 +52,9 @@ public enum ColumnKind
 /// <param name="Precision">Digits of a decimal; 0 where the column has no limit.</param>
 public readonly record struct ColumnType(ColumnKind Kind, int Precision = 0, int Scale = 0)
 {
-    /// <summary>The scale for decimal columns that declare no precision, because a Connect decimal schema needs a fixed scale.</summary>
+    /// <summary>
+    /// The scale for decimal columns that declare no precision, because a Connect decimal schema needs a fixed scale.
+    /// </summary>
     public const int ScaleWithoutLimit = 38;
 
     /// <summary>Whether the values are whole, floating-point or decimal numbers.</summary>
@@ -73,12 +75,16 @@ public readonly record struct ColumnType(ColumnKind Kind, int Precision = 0, int
     public static implicit operator ColumnType(ColumnKind kind) => new(kind);
 }
 
-/// <summary>The parts of a type name such as <c>decimal(10,2) unsigned</c> or <c>timestamp(3) without time zone</c>.</summary>
+/// <summary>
+/// The parts of a type name such as <c>decimal(10,2) unsigned</c> or <c>timestamp(3) without time zone</c>.
+/// </summary>
 /// <param name="Name">In lower case, without the numbers in parentheses.</param>
 public readonly record struct TypeName(string Name, int? First, int? Second)
 {
     /// <summary>Whether the name ends in <c>unsigned</c>.</summary>
-    public bool IsUnsigned => Name.EndsWith(" unsigned", StringComparison.Ordinal) || Name.EndsWith(" unsigned zerofill", StringComparison.Ordinal);
+    public bool IsUnsigned =>
+        Name.EndsWith(" unsigned", StringComparison.Ordinal)
+        || Name.EndsWith(" unsigned zerofill", StringComparison.Ordinal);
 
     /// <summary>The first word of the name.</summary>
     public string Word => Name.Split(' ', 2)[0];

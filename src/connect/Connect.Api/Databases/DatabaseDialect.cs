@@ -5,8 +5,9 @@ using System.Globalization;
 namespace Milena.Connect.Api.Databases;
 
 /// <summary>
-/// Makes a relational database known to the JDBC source and sink: its ADO.NET provider, and where its SQL differs from the standard. A public class
-/// that derives from it is a plug-in. What it leaves out is taken from the provider's <see cref="DbConnection.GetSchema(string)"/>.
+/// Makes a relational database known to the JDBC source and sink: its ADO.NET provider, and where its SQL differs from
+/// the standard. A public class that derives from it is a plug-in. What it leaves out is taken from the provider's
+/// <see cref="DbConnection.GetSchema(string)"/>.
 /// </summary>
 public abstract class DatabaseDialect
 {
@@ -19,19 +20,30 @@ public abstract class DatabaseDialect
     /// <summary>The ADO.NET provider.</summary>
     public abstract DbProviderFactory Factory { get; }
 
-    /// <summary>The characters around a name. If null, those of the provider's command builder, or else double quotes.</summary>
+    /// <summary>
+    /// The characters around a name. If null, those of the provider's command builder, or else double quotes.
+    /// </summary>
     public virtual (char Open, char Close)? Quotes => null;
 
-    /// <summary>What stands before a parameter's name, or <c>?</c> for parameters without names. If null, the provider is asked.</summary>
+    /// <summary>
+    /// What stands before a parameter's name, or <c>?</c> for parameters without names. If null, the provider is asked.
+    /// </summary>
     public virtual char? ParameterMarker => null;
 
-    /// <summary>Whether the database stores names without quotes in capitals. The sink then also looks for its table under that name.</summary>
+    /// <summary>
+    /// Whether the database stores names without quotes in capitals. The sink then also looks for its table under that
+    /// name.
+    /// </summary>
     public virtual bool FoldsToCapitals => false;
 
-    /// <summary>Whether an open connection keeps other programs out. The connectors then close theirs whenever they are idle.</summary>
+    /// <summary>
+    /// Whether an open connection keeps other programs out. The connectors then close theirs whenever they are idle.
+    /// </summary>
     public virtual bool LocksOthersOut => false;
 
-    /// <summary>Whether the database stores null in place of an empty text or empty bytes. The sink's status then says so.</summary>
+    /// <summary>
+    /// Whether the database stores null in place of an empty text or empty bytes. The sink's status then says so.
+    /// </summary>
     public virtual bool StoresEmptyAsNull => false;
 
     /// <summary>The statements to run on each new connection.</summary>
@@ -41,24 +53,27 @@ public abstract class DatabaseDialect
     public virtual string ClockSql => "SELECT LOCALTIMESTAMP";
 
     /// <summary>
-    /// The query for all tables: catalog and schema (each may be null), name, <c>TABLE</c> or <c>VIEW</c>, and 0 in the default schema or 1 outside
-    /// of it. If null, the provider's collection <c>Tables</c> is read.
+    /// The query for all tables: catalog and schema (each may be null), name, <c>TABLE</c> or <c>VIEW</c>, and 0 in the
+    /// default schema or 1 outside of it. If null, the provider's collection <c>Tables</c> is read.
     /// </summary>
     public virtual string? TablesSql => null;
 
     /// <summary>
-    /// The query for the columns of the table <c>@name</c> in <c>@schema</c>, which is null for the default schema: name, type, and whether the
-    /// column may be null, is in the primary key, counts up by itself, and gets the time of each update. If null, the provider describes the table.
+    /// The query for the columns of the table <c>@name</c> in <c>@schema</c>, which is null for the default schema:
+    /// name, type, and whether the column may be null, is in the primary key, counts up by itself, and gets the time of
+    /// each update. If null, the provider describes the table.
     /// </summary>
     public virtual string? ColumnsSql => null;
 
     /// <summary>
-    /// The query for a value that changes when the table <c>@name</c> in <c>@schema</c> is dropped and made again. If null, the source notices that
-    /// only when it sees the table missing.
+    /// The query for a value that changes when the table <c>@name</c> in <c>@schema</c> is dropped and made again. If
+    /// null, the source notices that only when it sees the table missing.
     /// </summary>
     public virtual string? TableIdSql => null;
 
-    /// <summary>Fills the connection string from a URL. By default it sets <c>Server</c>, <c>Port</c> and <c>Database</c>.</summary>
+    /// <summary>
+    /// Fills the connection string from a URL. By default it sets <c>Server</c>, <c>Port</c> and <c>Database</c>.
+    /// </summary>
     /// <exception cref="ConfigException">The URL is malformed.</exception>
     public virtual void SetAddress(DbConnectionStringBuilder connection, DatabaseUrl url)
     {
@@ -71,7 +86,10 @@ public abstract class DatabaseDialect
         }
     }
 
-    /// <summary>Applies a property of the URL other than user and password. By default, those that the provider knows by the same name.</summary>
+    /// <summary>
+    /// Applies a property of the URL other than user and password. By default, those that the provider knows by the
+    /// same name.
+    /// </summary>
     /// <returns>False if it has no meaning here. The connector's status lists such properties.</returns>
     public virtual bool TrySetProperty(DbConnectionStringBuilder connection, string name, string value)
     {
@@ -84,7 +102,10 @@ public abstract class DatabaseDialect
         return true;
     }
 
-    /// <summary>Adds the credentials, and the options that the dialect relies on. By default it sets <c>User ID</c> and <c>Password</c>.</summary>
+    /// <summary>
+    /// Adds the credentials, and the options that the dialect relies on. By default it sets <c>User ID</c> and
+    /// <c>Password</c>.
+    /// </summary>
     /// <param name="user">Null if none is given, and likewise the password.</param>
     public virtual void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {
@@ -109,7 +130,8 @@ public abstract class DatabaseDialect
     public virtual string? ColumnFor(ColumnType type, bool isKey) => null;
 
     /// <summary>
-    /// The expression that reads a column. Convert to text what the provider cannot read in full: numbers, and dates and times in ISO 8601.
+    /// The expression that reads a column. Convert to text what the provider cannot read in full: numbers, and dates
+    /// and times in ISO 8601.
     /// </summary>
     /// <param name="column">The name, in quotes.</param>
     public virtual string Select(string column, TypeName type) => column;
@@ -120,15 +142,20 @@ public abstract class DatabaseDialect
     }
 
     /// <summary>
-    /// The clause behind <c>ORDER BY</c> that limits the rows. The source then reads in pages, which suits a provider that holds whole results in
-    /// memory. If null, one query streams all rows.
+    /// The clause behind <c>ORDER BY</c> that limits the rows. The source then reads in pages, which suits a provider
+    /// that holds whole results in memory. If null, one query streams all rows.
     /// </summary>
     public virtual string? Limit(int rows) => null;
 
-    /// <summary>The statement that inserts a row, or updates the row with its key. By default, the <c>MERGE</c> of standard SQL.</summary>
+    /// <summary>
+    /// The statement that inserts a row, or updates the row with its key. By default, the <c>MERGE</c> of standard SQL.
+    /// </summary>
     /// <param name="table">In quotes, as are the names of the columns.</param>
-    /// <param name="values">The parameters of the keys, and then of the other columns. Use each once, and in this order.</param>
-    public virtual string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    /// <param name="values">
+    /// The parameters of the keys, and then of the other columns. Use each once, and in this order.
+    /// </param>
+    public virtual string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var source = $"(VALUES ({string.Join(", ", values)})) incoming ({string.Join(", ", keys.Concat(others))})";
         return Merge(table, source, keys, others);
@@ -136,13 +163,16 @@ public abstract class DatabaseDialect
 
     /// <summary>Gives a parameter its value.</summary>
     /// <param name="value">
-    /// Null, or converted for the column: a <see cref="bool"/>, <see cref="short"/>, <see cref="int"/>, <see cref="long"/>, <see cref="float"/>,
-    /// <see cref="double"/>, <see cref="BigDecimal"/>, <see cref="string"/>, bytes, a <see cref="TimeSpan"/> since midnight, or a
-    /// <see cref="WideTime"/>, which is in UTC for a <see cref="ColumnKind.Moment"/>.
+    /// Null, or converted for the column: a <see cref="bool"/>, <see cref="short"/>, <see cref="int"/>,
+    /// <see cref="long"/>, <see cref="float"/>, <see cref="double"/>, <see cref="BigDecimal"/>, <see cref="string"/>,
+    /// bytes, a <see cref="TimeSpan"/> since midnight, or a <see cref="WideTime"/>, which is in UTC for a
+    /// <see cref="ColumnKind.Moment"/>.
     /// </param>
     /// <param name="type">The column's type.</param>
     /// <param name="kind">What that type holds.</param>
-    /// <exception cref="DataException">The database cannot hold the value. By default: NaN, infinity, 24:00, years outside of 1 to 9999.</exception>
+    /// <exception cref="DataException">
+    /// The database cannot hold the value. By default: NaN, infinity, 24:00, years outside of 1 to 9999.
+    /// </exception>
     public virtual void SetValue(DbParameter parameter, object? value, TypeName type, ColumnKind kind)
     {
         parameter.Value = value switch
@@ -150,7 +180,8 @@ public abstract class DatabaseDialect
             null => DBNull.Value,
             float or double when !double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture)) =>
                 throw new DataException($"{Name} has no such number."),
-            TimeSpan { Ticks: < 0 or >= TimeSpan.TicksPerDay } => throw new DataException($"{Name} has no such time of day."),
+            TimeSpan { Ticks: < 0 or >= TimeSpan.TicksPerDay } =>
+                throw new DataException($"{Name} has no such time of day."),
             WideTime { FitsDateTime: false } => throw new DataException($"{Name} has no such year."),
             WideTime time when kind == ColumnKind.Moment => new DateTimeOffset(time.Clamped),
             WideTime time => DateTime.SpecifyKind(time.Clamped, DateTimeKind.Unspecified),
@@ -177,14 +208,14 @@ public abstract class DatabaseDialect
     }
 
     /// <summary>
-    /// Whether a later try may succeed, as after a lost connection, a deadlock or a full disk. Errors that the provider calls transient, and those
-    /// of sockets, need not be named.
+    /// Whether a later try may succeed, as after a lost connection, a deadlock or a full disk. Errors that the provider
+    /// calls transient, and those of sockets, need not be named.
     /// </summary>
     public virtual bool IsPassing(DbException error) => false;
 
     /// <summary>
-    /// Whether the values of a row are known to be the cause. The sink rejects a record only then. By default, the SQLSTATE classes 22 and 23,
-    /// and 42804 for a value of another type.
+    /// Whether the values of a row are known to be the cause. The sink rejects a record only then. By default, the
+    /// SQLSTATE classes 22 and 23, and 42804 for a value of another type.
     /// </summary>
     public virtual bool IsDataError(DbException error) => error.SqlState is ['2', '2' or '3', ..] or "42804";
 
@@ -192,7 +223,9 @@ public abstract class DatabaseDialect
     public virtual bool IsMissingTable(DbException error) => false;
 
     /// <summary>A <c>MERGE</c> statement for <see cref="Upsert"/>.</summary>
-    /// <param name="source">What follows <c>USING</c>: one row with the table's column names, and the alias <c>incoming</c>.</param>
+    /// <param name="source">
+    /// What follows <c>USING</c>: one row with the table's column names, and the alias <c>incoming</c>.
+    /// </param>
     protected static string Merge(string table, string source, IReadOnlyList<string> keys, IReadOnlyList<string> others)
     {
         var columns = keys.Concat(others).ToList();
@@ -211,7 +244,9 @@ public abstract class DatabaseDialect
             + $" VALUES ({string.Join(", ", insertedValues)})";
     }
 
-    /// <returns>False if the number is too large for a <see cref="decimal"/>, or its digits or scale would change.</returns>
+    /// <returns>
+    /// False if the number is too large for a <see cref="decimal"/>, or its digits or scale would change.
+    /// </returns>
     private static bool TryConvertExactly(BigDecimal number, out decimal result) =>
         decimal.TryParse(number.ToString(), CultureInfo.InvariantCulture, out result) && (BigDecimal)result == number;
 }

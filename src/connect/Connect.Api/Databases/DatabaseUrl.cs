@@ -3,7 +3,9 @@ using System.Globalization;
 namespace Milena.Connect.Api.Databases;
 
 /// <summary>The part of a JDBC URL that says where the database is.</summary>
-/// <param name="Address">The text between <c>jdbc:scheme:</c> and the question mark, such as <c>//host:3050/shop</c>.</param>
+/// <param name="Address">
+/// The text between <c>jdbc:scheme:</c> and the question mark, such as <c>//host:3050/shop</c>.
+/// </param>
 public sealed record DatabaseUrl(string Address)
 {
     /// <summary>Reads an address of the form <c>//host:port/database</c>.</summary>

@@ -2,8 +2,8 @@ namespace Milena.Connect.Api;
 
 /// <summary>A sink that writes records before <see cref="PutAsync"/> returns, in one request or in several.</summary>
 /// <remarks>
-/// It remembers which records are written or rejected. A retry leaves those out, and the worker commits their offsets even if the task fails. A
-/// record can be rejected only for a <see cref="DataException"/>.
+/// It remembers which records are written or rejected. A retry leaves those out, and the worker commits their offsets
+/// even if the task fails. A record can be rejected only for a <see cref="DataException"/>.
 /// </remarks>
 /// <param name="subject">The subject under which the status says that the task waits, such as <c>database</c>.</param>
 public abstract class BatchSinkTask(string subject) : SinkTask
@@ -14,14 +14,17 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     private HashSet<RecordOrigin> _interruptedOrigins = [];
     private bool _isWaiting;
 
-    /// <summary>What the worker offers. It is set before <see cref="StartAsync(ConfigValues, CancellationToken)"/>.</summary>
+    /// <summary>
+    /// What the worker offers. It is set before <see cref="StartAsync(ConfigValues, CancellationToken)"/>.
+    /// </summary>
     protected ISinkTaskContext Context { get; private set; } = null!;
 
     /// <summary>Names the other system in messages.</summary>
     protected abstract string Destination { get; }
 
     /// <inheritdoc/>
-    public sealed override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public sealed override Task StartAsync(
+        ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         Context = context;
         return StartAsync(config, cancellation);
@@ -59,13 +62,16 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     }
 
     /// <inheritdoc/>
-    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
+    public override ValueTask CloseAsync(
+        IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
         _doneOrigins.RemoveWhere(origin => partitions.Contains(new SinkPartition(origin.Topic, origin.Partition)));
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Whether a record was written or rejected by a call of <see cref="PutAsync"/> that then failed.</summary>
+    /// <summary>
+    /// Whether a record was written or rejected by a call of <see cref="PutAsync"/> that then failed.
+    /// </summary>
     public bool IsDone(SinkRecord record) => _doneOrigins.Contains(record.Origin);
 
     /// <summary>Called once, before any records are put. An exception fails the task.</summary>
@@ -75,16 +81,23 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     /// <exception cref="RetriableException">The records that are not done are given again later.</exception>
     protected abstract Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation);
 
-    /// <summary>Writes a batch with <see cref="BatchSplitter"/>, notes the parts that are written, and rejects the bad records.</summary>
+    /// <summary>
+    /// Writes a batch with <see cref="BatchSplitter"/>, notes the parts that are written, and rejects the bad records.
+    /// </summary>
     /// <param name="recordOf">The record that an item was made of.</param>
     /// <param name="write"><inheritdoc cref="BatchSplitter.WriteAsync" path="/param[@name='write']/node()"/></param>
     protected async Task WriteBatchAsync<T>(
-        IReadOnlyList<T> batch, Func<T, SinkRecord> recordOf, Func<IReadOnlyList<T>, Task> write, CancellationToken cancellation)
+        IReadOnlyList<T> batch,
+        Func<T, SinkRecord> recordOf,
+        Func<IReadOnlyList<T>, Task> write,
+        CancellationToken cancellation)
     {
         // Repeat an interrupted request with exactly the same records, so that a deduplicating server recognizes it.
         var repeatedCount = batch.TakeWhile(item => _interruptedOrigins.Contains(recordOf(item).Origin)).Count();
-        await BatchSplitter.WriteAsync([.. batch.Take(repeatedCount)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
-        await BatchSplitter.WriteAsync([.. batch.Skip(repeatedCount)], WritePartAsync, RejectItemAsync).ConfigureAwait(false);
+        await BatchSplitter.WriteAsync([.. batch.Take(repeatedCount)], WritePartAsync, RejectItemAsync)
+            .ConfigureAwait(false);
+        await BatchSplitter.WriteAsync([.. batch.Skip(repeatedCount)], WritePartAsync, RejectItemAsync)
+            .ConfigureAwait(false);
 
         ValueTask RejectItemAsync(T item, DataException error) => RejectAsync(recordOf(item), error, cancellation);
 
@@ -108,7 +121,9 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     /// <summary>Notes that a record is written, or needs no writing.</summary>
     protected void MarkDone(SinkRecord record) => _doneOrigins.Add(record.Origin);
 
-    /// <summary>Leaves out and counts a record because a setting of the sink asks for that, whatever <c>errors.tolerance</c> is.</summary>
+    /// <summary>
+    /// Leaves out and counts a record because a setting of the sink asks for that, whatever <c>errors.tolerance</c> is.
+    /// </summary>
     protected void Drop(SinkRecord record, string cause)
     {
         Context.ReportDropped($"{record.Origin.Topic}-{record.Origin.Partition}@{record.LogOffset}", cause);
@@ -116,7 +131,8 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     }
 
     /// <inheritdoc cref="ISinkTaskContext.RejectAsync"/>
-    protected virtual async ValueTask RejectAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
+    protected virtual async ValueTask RejectAsync(
+        SinkRecord record, DataException cause, CancellationToken cancellation)
     {
         await Context.RejectAsync(record, cause, cancellation).ConfigureAwait(false);
         MarkDone(record);

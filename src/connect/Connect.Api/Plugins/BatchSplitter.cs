@@ -1,15 +1,19 @@
 namespace Milena.Connect.Api;
 
-/// <summary>Writes a batch, and isolates its bad records by halving it. Only a batch of which nothing was written is halved.</summary>
+/// <summary>
+/// Writes a batch, and isolates its bad records by halving it. Only a batch of which nothing was written is halved.
+/// </summary>
 public static class BatchSplitter
 {
     /// <summary>Writes the items in their order.</summary>
     /// <param name="write">
-    /// Writes a part of the batch. The type of its exception decides what follows. <see cref="BatchRejectedException"/>: the part is halved.
-    /// <see cref="DataException"/>: a single item is rejected, and a larger part fails the task. All other exceptions reach the caller.
+    /// Writes a part of the batch. The type of its exception decides what follows.
+    /// <see cref="BatchRejectedException"/>: the part is halved. <see cref="DataException"/>: a single item is
+    /// rejected, and a larger part fails the task. All other exceptions reach the caller.
     /// </param>
     /// <param name="reject">Takes an item that has failed alone because of its data.</param>
-    public static async Task WriteAsync<T>(IReadOnlyList<T> batch, Func<IReadOnlyList<T>, Task> write, Func<T, DataException, ValueTask> reject)
+    public static async Task WriteAsync<T>(
+        IReadOnlyList<T> batch, Func<IReadOnlyList<T>, Task> write, Func<T, DataException, ValueTask> reject)
     {
         if (batch.Count == 0)
         {

@@ -4,7 +4,10 @@ using Milena.Connect.Api.Databases;
 
 namespace Milena.Connect.Api;
 
-/// <summary>Divides a job among tasks. It moves no records itself. Write a <see cref="SourceConnector"/> or a <see cref="SinkConnector"/>.</summary>
+/// <summary>
+/// Divides a job among tasks. It moves no records itself. Write a <see cref="SourceConnector"/> or a
+/// <see cref="SinkConnector"/>.
+/// </summary>
 public abstract class Connector : IAsyncDisposable
 {
     private protected Connector()
@@ -18,30 +21,40 @@ public abstract class Connector : IAsyncDisposable
     public abstract ConfigDefinition Config { get; }
 
     /// <summary>
-    /// The keys that the connector reads from <see cref="ConfigValues.Settings"/>, and that <see cref="Config"/> does not define. A star stands for
-    /// any text, as in <c>header.*</c>. The worker warns of every other unknown key.
+    /// The keys that the connector reads from <see cref="ConfigValues.Settings"/>, and that <see cref="Config"/> does
+    /// not define. A star stands for any text, as in <c>header.*</c>. The worker warns of every other unknown key.
     /// </summary>
     public virtual IEnumerable<string> OtherKeys => [];
 
     /// <summary>
-    /// The databases that installed packages bring, the newest version of each. The worker sets it when it creates the connector. Each
-    /// enumeration shows what is installed at that time.
+    /// The databases that installed packages bring, the newest version of each. The worker sets it when it creates the
+    /// connector. Each enumeration shows what is installed at that time.
     /// </summary>
     public IEnumerable<DatabaseDialect> Databases { get; set; } = [];
 
     /// <summary>Checks what cannot be decided from a single setting, such as whether a server responds.</summary>
     /// <returns>Problems by setting; empty where there are none.</returns>
-    public virtual ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new([]);
+    public virtual ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) => new([]);
 
-    /// <summary>The files that settings name other than by <see cref="ConfigKey.IsPath"/>, such as within a URL. It must open none.</summary>
+    /// <summary>
+    /// The files that settings name other than by <see cref="ConfigKey.IsPath"/>, such as within a URL. It must open
+    /// none.
+    /// </summary>
     public virtual IEnumerable<ConfigFile> FindFiles(ConfigValues config) => [];
 
-    /// <summary>Called once, before any other method but <see cref="FindFiles"/> and <see cref="FindProblemsAsync"/>.</summary>
-    public virtual Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation) => Task.CompletedTask;
+    /// <summary>
+    /// Called once, before any other method but <see cref="FindFiles"/> and <see cref="FindProblemsAsync"/>.
+    /// </summary>
+    public virtual Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation) =>
+        Task.CompletedTask;
 
-    /// <summary>The settings of each task. Called again after <see cref="IConnectorContext.RequestNewTasks"/>.</summary>
+    /// <summary>
+    /// The settings of each task. Called again after <see cref="IConnectorContext.RequestNewTasks"/>.
+    /// </summary>
     /// <param name="max">The maximum number of tasks (<c>tasks.max</c>).</param>
-    public abstract ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation);
+    public abstract ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation);
 
     /// <summary>Releases what the connector holds.</summary>
     public virtual ValueTask DisposeAsync()
@@ -58,20 +71,22 @@ public abstract class SourceConnector : Connector
     public abstract SourceTask CreateTask();
 
     /// <summary>
-    /// Whether tasks with these settings continue exactly after the last stored offset, so that no record is skipped or read twice. Called if the
-    /// user sets <c>exactly.once.support=required</c>.
+    /// Whether tasks with these settings continue exactly after the last stored offset, so that no record is skipped or
+    /// read twice. Called if the user sets <c>exactly.once.support=required</c>.
     /// </summary>
     /// <returns>Null if unknown.</returns>
     public virtual bool? IsExactlyOnce(ConfigValues config) => null;
 
     /// <summary>
-    /// Whether its tasks can say where transactions end, with <see cref="ISourceTaskContext.Transactions"/> (<c>transaction.boundary=connector</c>).
+    /// Whether its tasks can say where transactions end, with <see cref="ISourceTaskContext.Transactions"/>
+    /// (<c>transaction.boundary=connector</c>).
     /// </summary>
     public virtual bool DefinesTransactions(ConfigValues config) => false;
 
     /// <summary>Checks offsets that a user sets, and may bring them into the form that its tasks write.</summary>
     /// <exception cref="ConnectException">A task could not continue from this offset.</exception>
-    public virtual void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public virtual void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
     }
 }
@@ -83,8 +98,8 @@ public abstract class SinkConnector : Connector
     public abstract SinkTask CreateTask();
 
     /// <summary>
-    /// Where tasks with these settings keep offsets that win over those of the consumer group, such as "the table offsets". A user that changes
-    /// the connector's offsets is advised to change those too.
+    /// Where tasks with these settings keep offsets that win over those of the consumer group, such as "the table
+    /// offsets". A user that changes the connector's offsets is advised to change those too.
     /// </summary>
     /// <param name="settings">As the user wrote them.</param>
     /// <returns>Null if the group's offsets count.</returns>
@@ -95,7 +110,9 @@ public abstract class SinkConnector : Connector
 /// <param name="Name">The name of the setting.</param>
 public sealed record ConfigProblem(string Name, string Message);
 
-/// <summary>A file or folder of the worker's machine that a setting names. A secured worker confines these to some folders.</summary>
+/// <summary>
+/// A file or folder of the worker's machine that a setting names. A secured worker confines these to some folders.
+/// </summary>
 /// <param name="Name">The name of the setting.</param>
 /// <param name="Path">Null if the setting lets the connector reach any file.</param>
 public sealed record ConfigFile(string Name, string? Path);
@@ -110,31 +127,42 @@ public interface IPluginContext
     ILogger Logger { get; }
 
     /// <summary>
-    /// Shows a sentence in the connector's status, such as a default that was chosen. The next call with the same subject replaces it.
+    /// Shows a sentence in the connector's status, such as a default that was chosen. The next call with the same
+    /// subject replaces it.
     /// </summary>
     /// <param name="subject">Such as <c>mode</c>.</param>
     /// <param name="sentence">Null removes the sentence on this subject.</param>
     void ReportStatus(string subject, string? sentence) => Tell(subject, sentence);
 
-    /// <summary>What <see cref="ReportStatus"/> calls, and what a context implements. Plug-ins written against 0.3.0 call this name.</summary>
+    /// <summary>
+    /// What <see cref="ReportStatus"/> calls, and what a context implements. Plug-ins written against 0.3.0 call this
+    /// name.
+    /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     void Tell(string subject, string? sentence);
 
     /// <summary>
-    /// As <see cref="ReportStatus"/>, for what keeps records from flowing while the plug-in tries again by itself. After some seconds the connector
-    /// is shown as retrying, and raises an alert. A <see cref="RetriableException"/> does the same without this call.
+    /// As <see cref="ReportStatus"/>, for what keeps records from flowing while the plug-in tries again by itself.
+    /// After some seconds the connector is shown as retrying, and raises an alert. A <see cref="RetriableException"/>
+    /// does the same without this call.
     /// </summary>
     /// <param name="subject">Such as <c>database</c>.</param>
-    /// <param name="sentence">Null when the failure is over. <see cref="ReportStatus"/> with the same subject ends it too.</param>
+    /// <param name="sentence">
+    /// Null when the failure is over. <see cref="ReportStatus"/> with the same subject ends it too.
+    /// </param>
     void ReportFailure(string subject, string? sentence) => TellTrouble(subject, sentence);
 
-    /// <summary>What <see cref="ReportFailure"/> calls. Plug-ins and their tests written against 0.3.0 call and implement this name.</summary>
+    /// <summary>
+    /// What <see cref="ReportFailure"/> calls. Plug-ins and their tests written against 0.3.0 call and implement this
+    /// name.
+    /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     void TellTrouble(string subject, string? sentence) => Tell(subject, sentence);
 
     /// <summary>
-    /// Counts records that a task leaves out by itself because it cannot read or write them. The task's status shows the count and the last
-    /// cause, and a large share raises an alert. <see cref="ISinkTaskContext.RejectAsync"/> counts its record without this call.
+    /// Counts records that a task leaves out by itself because it cannot read or write them. The task's status shows
+    /// the count and the last cause, and a large share raises an alert. <see cref="ISinkTaskContext.RejectAsync"/>
+    /// counts its record without this call.
     /// </summary>
     /// <param name="position">Where the last of the records is, such as <c>orders.csv, line 17</c>.</param>
     /// <param name="cause">Why it is left out. It names the field, if one is at fault.</param>
@@ -146,7 +174,9 @@ public interface IPluginContext
 /// <summary>What the worker offers a connector.</summary>
 public interface IConnectorContext : IPluginContext
 {
-    /// <summary>Asks the worker to call <see cref="Connector.DivideAsync"/> again, because the work has changed.</summary>
+    /// <summary>
+    /// Asks the worker to call <see cref="Connector.DivideAsync"/> again, because the work has changed.
+    /// </summary>
     void RequestNewTasks();
 
     /// <summary>Ends the connector with the state FAILED.</summary>

@@ -4,7 +4,9 @@ namespace Milena.Connect.Api;
 /// <param name="Schema">Null where none is known.</param>
 public readonly record struct SchemaAndValue(Schema? Schema, object? Value);
 
-/// <summary>Turns keys and values into a record's bytes and back. Safe for several threads once it has started.</summary>
+/// <summary>
+/// Turns keys and values into a record's bytes and back. Safe for several threads once it has started.
+/// </summary>
 public abstract class Converter : IDisposable
 {
     /// <summary>The converter's settings, without the prefix that they have in a connector's configuration.</summary>
@@ -19,12 +21,18 @@ public abstract class Converter : IDisposable
     /// <returns>Null for a null value.</returns>
     /// <exception cref="DataException">The value does not fit.</exception>
     public abstract ValueTask<byte[]?> WriteAsync(
-        string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation);
+        string topic,
+        IList<KeyValuePair<string, byte[]?>> headers,
+        SchemaAndValue data,
+        CancellationToken cancellation);
 
     /// <summary>Turns bytes, which may be null, into a key or value with its schema.</summary>
     /// <exception cref="DataException">The bytes cannot be read.</exception>
     public abstract ValueTask<SchemaAndValue> ReadAsync(
-        string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation);
+        string topic,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        byte[]? bytes,
+        CancellationToken cancellation);
 
     /// <summary>Releases what the converter holds.</summary>
     public virtual void Dispose() => GC.SuppressFinalize(this);

@@ -7,7 +7,8 @@ public abstract class SinkTask : IAsyncDisposable
     public abstract Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation);
 
     /// <summary>Called when these partitions are assigned to this task.</summary>
-    public virtual ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation) => ValueTask.CompletedTask;
+    public virtual ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation) =>
+        ValueTask.CompletedTask;
 
     /// <summary>Takes records. It may keep them until <see cref="FlushAsync"/>.</summary>
     /// <param name="records">May be empty, so that time-bound work is done.</param>
@@ -27,9 +28,12 @@ public abstract class SinkTask : IAsyncDisposable
         return next;
     }
 
-    /// <summary>Called when these partitions are taken from this task. Their offsets have been committed, unless they are lost.</summary>
+    /// <summary>
+    /// Called when these partitions are taken from this task. Their offsets have been committed, unless they are lost.
+    /// </summary>
     /// <param name="areLost">Another task may have them already: nothing can be committed any more.</param>
-    public virtual ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation) =>
+    public virtual ValueTask CloseAsync(
+        IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation) =>
         ValueTask.CompletedTask;
 
     /// <summary>Also called after a failed start.</summary>
@@ -43,21 +47,28 @@ public abstract class SinkTask : IAsyncDisposable
 /// <summary>What the worker offers a sink task.</summary>
 public interface ISinkTaskContext : IPluginContext
 {
-    /// <summary>Whether the task continues after <see cref="RejectAsync"/>, as with <c>errors.tolerance=all</c>.</summary>
+    /// <summary>
+    /// Whether the task continues after <see cref="RejectAsync"/>, as with <c>errors.tolerance=all</c>.
+    /// </summary>
     bool SkipsBadRecords => true;
 
     /// <summary>Makes a partition continue at this offset. For sinks that store their offsets themselves.</summary>
-    /// <remarks>The offset counts as those of <see cref="SinkRecord.Origin"/> do. That of a lost record leads to the start of the fork.</remarks>
+    /// <remarks>
+    /// The offset counts as those of <see cref="SinkRecord.Origin"/> do. That of a lost record leads to the start of
+    /// the fork.
+    /// </remarks>
     void Seek(SinkPartition partition, long offset);
 
     /// <summary>Asks the worker to call <see cref="SinkTask.BeforeCommitAsync"/> soon.</summary>
     void RequestCommit();
 
     /// <summary>
-    /// Reports a record that the sink cannot write because of its data. <c>errors.tolerance</c> and the dead letter queue settings decide what
-    /// happens to it. Its dead letter is written when the call completes.
+    /// Reports a record that the sink cannot write because of its data. <c>errors.tolerance</c> and the dead letter
+    /// queue settings decide what happens to it. Its dead letter is written when the call completes.
     /// </summary>
-    /// <param name="cause">Preferably a <see cref="DataException"/>. An error of the network, a disk or the settings is never tolerated.</param>
+    /// <param name="cause">
+    /// Preferably a <see cref="DataException"/>. An error of the network, a disk or the settings is never tolerated.
+    /// </param>
     /// <exception cref="ConnectException">The error is not tolerated, and the task must end.</exception>
     ValueTask RejectAsync(SinkRecord record, Exception cause, CancellationToken cancellation);
 }

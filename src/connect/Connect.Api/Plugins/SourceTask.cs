@@ -6,15 +6,18 @@ public abstract class SourceTask : IAsyncDisposable
     /// <summary>Called once, before the task is asked for records. An exception fails the task.</summary>
     public abstract Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation);
 
-    /// <summary>Returns the next records. It waits while there are none, and may return an empty list from time to time.</summary>
+    /// <summary>
+    /// Returns the next records. It waits while there are none, and may return an empty list from time to time.
+    /// </summary>
     /// <exception cref="RetriableException">The same call may work later.</exception>
     public abstract ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation);
 
     /// <summary>
-    /// Called with records that are in their topics or were dropped by a transform, in the order in which they were read. A
-    /// <see cref="SourceRecord.OfOffset"/> is reported when it is stored.
+    /// Called with records that are in their topics or were dropped by a transform, in the order in which they were
+    /// read. A <see cref="SourceRecord.OfOffset"/> is reported when it is stored.
     /// </summary>
-    public virtual ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation) => ValueTask.CompletedTask;
+    public virtual ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation) =>
+        ValueTask.CompletedTask;
 
     /// <summary>Also called after a failed start.</summary>
     public virtual ValueTask DisposeAsync()
@@ -27,21 +30,30 @@ public abstract class SourceTask : IAsyncDisposable
 /// <summary>What the worker offers a source task.</summary>
 public interface ISourceTaskContext : IPluginContext
 {
-    /// <summary>Where to continue in a source partition: the offset of its last record that arrived, or the offset that a user has set.</summary>
+    /// <summary>
+    /// Where to continue in a source partition: the offset of its last record that arrived, or the offset that a user
+    /// has set.
+    /// </summary>
     /// <returns>Null where there is none.</returns>
-    ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation);
+    ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation);
 
     /// <summary>
-    /// Whether the records are only shown to a user. The source must then change nothing in the external system, such as a stored position.
+    /// Whether the records are only shown to a user. The source must then change nothing in the external system, such
+    /// as a stored position.
     /// </summary>
     bool IsPreview => false;
 
     /// <summary>
-    /// Lets the task define its transaction boundaries. Null unless the user sets <c>transaction.boundary=connector</c>; the worker decides then.
+    /// Lets the task define its transaction boundaries. Null unless the user sets
+    /// <c>transaction.boundary=connector</c>; the worker decides then.
     /// </summary>
     ISourceTransactions? Transactions => null;
 
-    /// <summary>Creates a reader of Avro's binary encoding. It gives the same schemas and values as the worker's <c>AvroConverter</c>.</summary>
+    /// <summary>
+    /// Creates a reader of Avro's binary encoding. It gives the same schemas and values as the worker's
+    /// <c>AvroConverter</c>.
+    /// </summary>
     /// <param name="schema">The writer's schema, in Avro's JSON.</param>
     /// <exception cref="DataException">The schema is invalid, or has what Connect's types cannot hold.</exception>
     IAvroReader CreateAvroReader(string schema) => throw new NotSupportedException("This context cannot read Avro.");
@@ -55,27 +67,37 @@ public interface IAvroReader
 
     /// <summary>Reads the value at the start of the data.</summary>
     /// <param name="length">How many bytes the value takes.</param>
-    /// <exception cref="DataException">The data is damaged, or has a value that Connect's types cannot hold.</exception>
+    /// <exception cref="DataException">
+    /// The data is damaged, or has a value that Connect's types cannot hold.
+    /// </exception>
     object? Read(ReadOnlySpan<byte> data, out int length);
 }
 
-/// <summary>Lets a task say where its transactions end. Read-committed consumers see all records of a transaction, or none.</summary>
+/// <summary>
+/// Lets a task say where its transactions end. Read-committed consumers see all records of a transaction, or none.
+/// </summary>
 public interface ISourceTransactions
 {
-    /// <summary>Commits after the last record of the running <see cref="SourceTask.PollAsync"/> call, or of the next one.</summary>
+    /// <summary>
+    /// Commits after the last record of the running <see cref="SourceTask.PollAsync"/> call, or of the next one.
+    /// </summary>
     void Commit();
 
     /// <summary>Asks the worker to commit the transaction behind a record.</summary>
-    /// <param name="last">The last record of the transaction, as <see cref="SourceTask.PollAsync"/> gives it: the same object.</param>
+    /// <param name="last">
+    /// The last record of the transaction, as <see cref="SourceTask.PollAsync"/> gives it: the same object.
+    /// </param>
     void Commit(SourceRecord last);
 
     /// <summary>
-    /// Like <see cref="Commit()"/>, but discards the records of the transaction. Its offsets are still stored: to read the records again, a
-    /// task must fail instead.
+    /// Like <see cref="Commit()"/>, but discards the records of the transaction. Its offsets are still stored: to read
+    /// the records again, a task must fail instead.
     /// </summary>
     void Abort();
 
     /// <inheritdoc cref="Abort()"/>
-    /// <param name="last">The last record of the transaction, as <see cref="SourceTask.PollAsync"/> gives it: the same object.</param>
+    /// <param name="last">
+    /// The last record of the transaction, as <see cref="SourceTask.PollAsync"/> gives it: the same object.
+    /// </param>
     void Abort(SourceRecord last);
 }

@@ -11,7 +11,9 @@ public abstract class Transform : IDisposable
     public abstract void Start(ConfigValues config);
 
     /// <summary>Transforms one record.</summary>
-    /// <returns>The record, a changed copy of it (<c>record with { Topic = "other" }</c>), or null to leave it out.</returns>
+    /// <returns>
+    /// The record, a changed copy of it (<c>record with { Topic = "other" }</c>), or null to leave it out.
+    /// </returns>
     public abstract ConnectRecord? Apply(ConnectRecord record);
 
     /// <summary>Releases what the transform holds.</summary>

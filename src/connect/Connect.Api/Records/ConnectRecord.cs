@@ -6,7 +6,13 @@ namespace Milena.Connect.Api;
 /// <param name="KeySchema">Null where none is known, and so is <paramref name="ValueSchema"/>.</param>
 /// <param name="Timestamp">Null for the time of sending.</param>
 public abstract record ConnectRecord(
-    string Topic, int? Partition, Schema? KeySchema, object? Key, Schema? ValueSchema, object? Value, DateTimeOffset? Timestamp)
+    string Topic,
+    int? Partition,
+    Schema? KeySchema,
+    object? Key,
+    Schema? ValueSchema,
+    object? Value,
+    DateTimeOffset? Timestamp)
 {
     /// <summary>The headers in their order. A name may occur more than once.</summary>
     public IReadOnlyList<Header> Headers { get; init; } = [];
@@ -16,7 +22,9 @@ public abstract record ConnectRecord(
 }
 
 /// <summary>A record that a source has read somewhere.</summary>
-/// <param name="SourcePartition">What it was read from, such as a file or a table: numbers, strings, booleans and null.</param>
+/// <param name="SourcePartition">
+/// What it was read from, such as a file or a table: numbers, strings, booleans and null.
+/// </param>
 /// <param name="SourceOffset">Where to continue after this record, once it has arrived in its topic.</param>
 public sealed record SourceRecord(
     IReadOnlyDictionary<string, object?> SourcePartition,
@@ -34,10 +42,11 @@ public sealed record SourceRecord(
     public bool IsOffsetAlone { get; private init; }
 
     /// <summary>
-    /// Stores an offset soon after all records before it have arrived. It counts as arrived when it is stored: then a source may
-    /// forget what comes before it.
+    /// Stores an offset soon after all records before it have arrived. It counts as arrived when it is stored: then a
+    /// source may forget what comes before it.
     /// </summary>
-    public static SourceRecord OfOffset(IReadOnlyDictionary<string, object?> sourcePartition, IReadOnlyDictionary<string, object?> sourceOffset) =>
+    public static SourceRecord OfOffset(
+        IReadOnlyDictionary<string, object?> sourcePartition, IReadOnlyDictionary<string, object?> sourceOffset) =>
         new(sourcePartition, sourceOffset, "", null, null) { IsOffsetAlone = true };
 }
 
@@ -45,22 +54,34 @@ public sealed record SourceRecord(
 public sealed record SinkRecord : ConnectRecord
 {
     /// <summary>Creates a record whose topic and partition are those of its origin.</summary>
-    public SinkRecord(RecordOrigin origin, Schema? keySchema, object? key, Schema? valueSchema, object? value, DateTimeOffset? timestamp = null)
+    public SinkRecord(
+        RecordOrigin origin,
+        Schema? keySchema,
+        object? key,
+        Schema? valueSchema,
+        object? value,
+        DateTimeOffset? timestamp = null)
         : base(origin.Topic, origin.Partition, keySchema, key, valueSchema, value, timestamp) => Origin = origin;
 
     /// <summary>
-    /// Where the record was read, even if transforms changed its topic. A sink stores this for exactly-once delivery, and commits it.
+    /// Where the record was read, even if transforms changed its topic. A sink stores this for exactly-once delivery,
+    /// and commits it.
     /// </summary>
     public RecordOrigin Origin { get; }
 
     /// <summary>The history of the origin's partition.</summary>
     public PartitionHistory History { get; init; } = PartitionHistory.Unforked;
 
-    /// <summary>The offset at which a consumer finds the record, for messages. After a fork, that of <see cref="Origin"/> is larger.</summary>
+    /// <summary>
+    /// The offset at which a consumer finds the record, for messages. After a fork, that of <see cref="Origin"/> is
+    /// larger.
+    /// </summary>
     public long LogOffset => History.ToLogOffset(Origin.Offset);
 }
 
-/// <summary>A record's place. No other record has it, also after a fail-over: see <see cref="PartitionHistory"/>.</summary>
+/// <summary>
+/// A record's place. No other record has it, also after a fail-over: see <see cref="PartitionHistory"/>.
+/// </summary>
 public readonly record struct RecordOrigin(string Topic, int Partition, long Offset);
 
 /// <summary>A partition that a sink task has been given.</summary>

@@ -1,14 +1,19 @@
 namespace Milena.Connect.Api;
 
-/// <summary>A point at which a cluster took a partition over from a lost one, which may have had other records from there on.</summary>
+/// <summary>
+/// A point at which a cluster took a partition over from a lost one, which may have had other records from there on.
+/// </summary>
 /// <param name="StartOffset">The first offset in the log that the two clusters do not share.</param>
 /// <param name="Shift">What is added to the offsets from there on. A later fork has a larger shift.</param>
 public readonly record struct PartitionFork(long StartOffset, long Shift);
 
-/// <summary>Maps the offsets in a partition's log to those that sinks see. They are the same unless the partition has a fork.</summary>
+/// <summary>
+/// Maps the offsets in a partition's log to those that sinks see. They are the same unless the partition has a fork.
+/// </summary>
 /// <remarks>
-/// After a fork, the offsets that sinks see jump beyond all that the lost cluster can have given. So they still grow, and none names two records.
-/// The worker maps every offset that it exchanges with a task: a sink that stores, compares or seeks offsets needs no code for forks.
+/// After a fork, the offsets that sinks see jump beyond all that the lost cluster can have given. So they still grow,
+/// and none names two records. The worker maps every offset that it exchanges with a task: a sink that stores, compares
+/// or seeks offsets needs no code for forks.
 /// </remarks>
 public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
 {
@@ -37,7 +42,10 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
         return logOffset + shift;
     }
 
-    /// <summary>The first offset in the log that sinks see as this one or a later one. For a lost record, that is the start of the fork.</summary>
+    /// <summary>
+    /// The first offset in the log that sinks see as this one or a later one. For a lost record, that is the start of
+    /// the fork.
+    /// </summary>
     public long ToLogOffset(long sinkOffset)
     {
         var logOffset = sinkOffset;
@@ -50,6 +58,9 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
         return logOffset;
     }
 
-    /// <summary>Whether an offset that a sink has stored was given after a fork, while this partition has none. No record reaches it.</summary>
+    /// <summary>
+    /// Whether an offset that a sink has stored was given after a fork, while this partition has none. No record
+    /// reaches it.
+    /// </summary>
     public bool LacksForkOf(long sinkOffset) => _forks.Length == 0 && sinkOffset is >= MinShift and < 10 * MinShift;
 }

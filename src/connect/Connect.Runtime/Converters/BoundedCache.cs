@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Caches values that are expensive to create. It is cleared when full, so that input with ever new keys cannot grow it.</summary>
+/// <summary>
+/// Caches values that are expensive to create. It is cleared when full, so that input with ever new keys cannot grow
+/// it.
+/// </summary>
 internal sealed class BoundedCache<TKey, TValue>(int max)
     where TKey : notnull
 {

@@ -8,7 +8,8 @@ namespace Milena.Connect.Runtime;
 /// <param name="isDecimalNumber">Whether decimals are written as numbers, and not as their bytes in Base64.</param>
 /// <param name="replaceNull">Whether a field's default is used in place of null.</param>
 /// <param name="isConfluent">
-/// Whether the JSON is that of Confluent's converter and not Kafka's. It has alternatives, and the entries of a map that is a list are objects.
+/// Whether the JSON is that of Confluent's converter and not Kafka's. It has alternatives, and the entries of a map
+/// that is a list are objects.
 /// </param>
 internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, bool isConfluent = false)
 {
@@ -54,7 +55,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
             {
                 { Default: { } defaultValue } when replaceNull => defaultValue,
                 null or { IsOptional: true } => null,
-                _ => throw new DataException($"A value of type {schema.Type.ToString().ToUpperInvariant()} is null, and its schema is not optional."),
+                _ => throw new DataException(
+                    $"A value of type {schema.Type.ToString().ToUpperInvariant()} is null, and its schema is not optional."),
             };
         }
 
@@ -74,13 +76,15 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
     private static DataException CreateTypeMismatchError(Schema schema, JsonElement value) =>
         new($"Expected a value of type {schema}, but found {value.ValueKind}: {TruncateForMessage(value.GetRawText())}");
 
-    private static string TruncateForMessage(string text) => text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
+    private static string TruncateForMessage(string text) =>
+        text.Length > MaxQuotedLength ? $"{text[..MaxQuotedLength]}…" : text;
 
     private static BigDecimal ReadDecimal(JsonElement value)
     {
         if (!BigDecimal.TryParse(value.GetRawText(), out var number))
         {
-            throw new DataException($"{TruncateForMessage(value.GetRawText())} has too many digits for a decimal number.");
+            throw new DataException(
+                $"{TruncateForMessage(value.GetRawText())} has too many digits for a decimal number.");
         }
 
         return number;
@@ -88,21 +92,25 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
 
     private bool CanReadAs(Schema schema, JsonElement json) => (schema.Type, json.ValueKind) switch
     {
-        (SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64, JsonValueKind.Number) => json.TryGetInt64(out _),
+        (SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64, JsonValueKind.Number) =>
+            json.TryGetInt64(out _),
         (SchemaType.Float32 or SchemaType.Float64, JsonValueKind.Number) => true,
         (SchemaType.Boolean, JsonValueKind.True or JsonValueKind.False) => true,
         (SchemaType.String, JsonValueKind.String) =>
-            !schema.Parameters.ContainsKey(JsonSchemaNames.Enum) || schema.Parameters.ContainsKey($"{JsonSchemaNames.Enum}.{json.GetString()}"),
+            !schema.Parameters.ContainsKey(JsonSchemaNames.Enum)
+                || schema.Parameters.ContainsKey($"{JsonSchemaNames.Enum}.{json.GetString()}"),
         (SchemaType.Bytes, JsonValueKind.String) => json.TryGetBytesFromBase64(out _),
         (SchemaType.Bytes, JsonValueKind.Number) => schema.Name == LogicalTypes.Decimal,
         (SchemaType.Array, JsonValueKind.Array) => true,
         (SchemaType.Map, JsonValueKind.Object) => IsWrittenAsObject(schema),
         (SchemaType.Map, JsonValueKind.Array) => !IsWrittenAsObject(schema),
-        (SchemaType.Struct, JsonValueKind.Object) => json.EnumerateObject().All(member => schema.IndexOf(member.Name) >= 0),
+        (SchemaType.Struct, JsonValueKind.Object) =>
+            json.EnumerateObject().All(member => schema.IndexOf(member.Name) >= 0),
         _ => false,
     };
 
-    private bool IsWrittenAsObject(Schema map) => map.KeySchema is { Type: SchemaType.String } key && !(isConfluent && key.IsOptional);
+    private bool IsWrittenAsObject(Schema map) =>
+        map.KeySchema is { Type: SchemaType.String } key && !(isConfluent && key.IsOptional);
 
     private bool IsOneOf(Schema? schema) => isConfluent && schema?.Name == JsonSchemaNames.OneOf;
 
@@ -242,7 +250,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         JsonValueKind.String => value.GetString(),
         JsonValueKind.Number when value.GetRawText().AsSpan().IndexOfAny('.', 'e', 'E') >= 0 => value.GetDouble(),
         JsonValueKind.Number when value.TryGetInt64(out var number) => number,
-        JsonValueKind.Number => throw new DataException($"The number {TruncateForMessage(value.GetRawText())} is too large for int64."),
+        JsonValueKind.Number =>
+            throw new DataException($"The number {TruncateForMessage(value.GetRawText())} is too large for int64."),
         JsonValueKind.Array => ReadList(null, value),
         JsonValueKind.Object => ReadObject(null, value),
         _ => throw new DataException($"There is no value in {value.ValueKind}."),
@@ -254,11 +263,14 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         {
             case (SchemaType.Boolean, JsonValueKind.True or JsonValueKind.False):
                 return value.GetBoolean();
-            case (SchemaType.Int8, JsonValueKind.Number) when FindInteger(value) is >= sbyte.MinValue and <= sbyte.MaxValue and var number:
+            case (SchemaType.Int8, JsonValueKind.Number) when FindInteger(value) is >= sbyte.MinValue
+                and <= sbyte.MaxValue and var number:
                 return (sbyte)number;
-            case (SchemaType.Int16, JsonValueKind.Number) when FindInteger(value) is >= short.MinValue and <= short.MaxValue and var number:
+            case (SchemaType.Int16, JsonValueKind.Number) when FindInteger(value) is >= short.MinValue
+                and <= short.MaxValue and var number:
                 return (short)number;
-            case (SchemaType.Int32, JsonValueKind.Number) when FindInteger(value) is >= int.MinValue and <= int.MaxValue and var number:
+            case (SchemaType.Int32, JsonValueKind.Number) when FindInteger(value) is >= int.MinValue
+                and <= int.MaxValue and var number:
                 return (int)number;
             case (SchemaType.Int64, JsonValueKind.Number) when FindInteger(value) is { } number:
                 return number;
@@ -295,8 +307,12 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         }
     }
 
-    /// <summary>An integer in any notation, such as 2.0 or 2e3. Null for a fraction, which Kafka's converter would silently cut off.</summary>
-    private static long? FindInteger(JsonElement value) => JsonValues.TryGetInteger(value, out var number) ? number : null;
+    /// <summary>
+    /// An integer in any notation, such as 2.0 or 2e3. Null for a fraction, which Kafka's converter would silently cut
+    /// off.
+    /// </summary>
+    private static long? FindInteger(JsonElement value) =>
+        JsonValues.TryGetInteger(value, out var number) ? number : null;
 
     private static double? ParseNonFinite(JsonElement value) => value.GetString() switch
     {
@@ -306,7 +322,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         _ => null,
     };
 
-    private static JsonElement? FindMember(JsonElement json, string name) => json.TryGetProperty(name, out var member) ? member : null;
+    private static JsonElement? FindMember(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var member) ? member : null;
 
     private Struct ReadOneOf(Schema schema, JsonElement value)
     {
@@ -371,7 +388,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         {
             if (entry.ValueKind != JsonValueKind.Object || FindMember(entry, JsonSchemaNames.Key) is not { } key)
             {
-                throw new DataException($"A map's entry has to be an object with '{JsonSchemaNames.Key}' and '{JsonSchemaNames.Value}'.");
+                throw new DataException(
+                    $"A map's entry has to be an object with '{JsonSchemaNames.Key}' and '{JsonSchemaNames.Value}'.");
             }
 
             return (key, FindMember(entry, JsonSchemaNames.Value));
@@ -379,7 +397,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
 
         if (entry.ValueKind != JsonValueKind.Array || entry.GetArrayLength() != 2)
         {
-            throw new DataException($"A map's entry has to be a list of a key and a value, and not {TruncateForMessage(entry.GetRawText())}");
+            throw new DataException(
+                $"A map's entry has to be a list of a key and a value, and not {TruncateForMessage(entry.GetRawText())}");
         }
 
         return (entry[0], entry[1]);

@@ -31,7 +31,8 @@ public sealed class JsonConverter : PlainConverter
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
 
     /// <summary>
-    /// Reused to save two objects and their buffers per value. Null while in use, because writing a value may write its schema in a nested call.
+    /// Reused to save two objects and their buffers per value. Null while in use, because writing a value may write its
+    /// schema in a nested call.
     /// </summary>
     [ThreadStatic]
     private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Json)? _writer;
@@ -51,7 +52,10 @@ public sealed class JsonConverter : PlainConverter
         },
         new(CacheSize, ConfigType.Int, "How many schemas are remembered.")
         {
-            Default = "1000", Importance = ConfigImportance.High, Group = SchemaGroup, DisplayName = "Schema Cache Size",
+            Default = "1000",
+            Importance = ConfigImportance.High,
+            Group = SchemaGroup,
+            DisplayName = "Schema Cache Size",
             FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null
         },
         new(SchemaContent, ConfigType.String, "The schema of all values that are read, as JSON. Without it, it is read from each.")
@@ -60,12 +64,18 @@ public sealed class JsonConverter : PlainConverter
         },
         new(DecimalFormat, ConfigType.String, "Whether decimal numbers are written as BASE64 or as NUMERIC. Both are read.")
         {
-            Default = "BASE64", Importance = ConfigImportance.Low, Group = SerializationGroup, DisplayName = "Decimal Format",
+            Default = "BASE64",
+            Importance = ConfigImportance.Low,
+            Group = SerializationGroup,
+            DisplayName = "Decimal Format",
             AllowedValues = ["BASE64", "NUMERIC"],
         },
         new(ReplaceNull, ConfigType.Boolean, "Whether the default of a field is written in place of null.")
         {
-            Default = "true", Importance = ConfigImportance.Low, Group = SchemaGroup, DisplayName = "Replace null with default"
+            Default = "true",
+            Importance = ConfigImportance.Low,
+            Group = SchemaGroup,
+            DisplayName = "Replace null with default"
         },
     ];
 
@@ -141,7 +151,9 @@ public sealed class JsonConverter : PlainConverter
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            var fix = _isKey ? " For keys that are plain text, set key.converter=org.apache.kafka.connect.storage.StringConverter." : "";
+            var fix = _isKey
+                ? " For keys that are plain text, set key.converter=org.apache.kafka.connect.storage.StringConverter."
+                : "";
             throw new DataException($"The bytes are not JSON: {e.Message}{fix}", e);
         }
     }

@@ -24,7 +24,8 @@ internal static class JsonSchemas
         ["struct"] = SchemaType.Struct,
     };
 
-    private static readonly Dictionary<SchemaType, string> TypeNames = TypesByName.ToDictionary(pair => pair.Value, pair => pair.Key);
+    private static readonly Dictionary<SchemaType, string> TypeNames = TypesByName.ToDictionary(
+        pair => pair.Value, pair => pair.Key);
 
     /// <param name="field">The name of the field, if this is the schema of a struct's field.</param>
     public static void Write(Utf8JsonWriter json, Schema schema, ConnectJsonCodec values, string? field = null)
@@ -95,7 +96,8 @@ internal static class JsonSchemas
         };
         schema = schema.Type switch
         {
-            SchemaType.Array => schema with { ValueSchema = ReadNestedSchema("items", "The schema of an array has no \"items\".") },
+            SchemaType.Array =>
+                schema with { ValueSchema = ReadNestedSchema("items", "The schema of an array has no \"items\".") },
             SchemaType.Map => schema with
             {
                 KeySchema = ReadNestedSchema("keys", "The schema of a map has no \"keys\"."),

@@ -12,11 +12,13 @@ internal static class LogicalValues
     {
         (LogicalTypes.Decimal, BigDecimal number) =>
             number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true),
-        (LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) when LogicalTypes.IsWide(schema, value) => value,
+        (LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) when LogicalTypes.IsWide(schema, value) =>
+            value,
         (LogicalTypes.Date, DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         (LogicalTypes.Time, TimeOnly time) => (int)(time.Ticks / TimeSpan.TicksPerMillisecond),
         (LogicalTypes.Timestamp, DateTime moment) => MillisecondsOf(moment),
-        (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => throw CreateTypeError(schema, value),
+        (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) =>
+            throw CreateTypeError(schema, value),
         _ => value,
     };
 
@@ -28,12 +30,17 @@ internal static class LogicalValues
         {
             return (schema.Name, value) switch
             {
-                (LogicalTypes.Decimal, byte[] bytes) => new BigDecimal(new BigInteger(bytes, isBigEndian: true), LogicalTypes.ScaleOf(schema)),
-                (LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) when LogicalTypes.IsWide(schema, value) => value,
+                (LogicalTypes.Decimal, byte[] bytes) =>
+                    new BigDecimal(new BigInteger(bytes, isBigEndian: true), LogicalTypes.ScaleOf(schema)),
+                (LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _)
+                    when LogicalTypes.IsWide(schema, value) => value,
                 (LogicalTypes.Date, int days) => DateOnly.FromDateTime(DateTime.UnixEpoch.AddDays(days)),
-                (LogicalTypes.Time, int milliseconds) => new TimeOnly(checked(milliseconds * TimeSpan.TicksPerMillisecond)),
-                (LogicalTypes.Timestamp, long milliseconds) => DateTime.UnixEpoch.AddTicks(checked(milliseconds * TimeSpan.TicksPerMillisecond)),
-                (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => throw CreateTypeError(schema, value),
+                (LogicalTypes.Time, int milliseconds) =>
+                    new TimeOnly(checked(milliseconds * TimeSpan.TicksPerMillisecond)),
+                (LogicalTypes.Timestamp, long milliseconds) =>
+                    DateTime.UnixEpoch.AddTicks(checked(milliseconds * TimeSpan.TicksPerMillisecond)),
+                (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) =>
+                    throw CreateTypeError(schema, value),
                 _ => value,
             };
         }
@@ -44,10 +51,12 @@ internal static class LogicalValues
     }
 
     /// <summary>
-    /// Milliseconds since 1970, in integer arithmetic: a double has too few digits for the year 9999, which many tables use for "still valid".
+    /// Milliseconds since 1970, in integer arithmetic: a double has too few digits for the year 9999, which many tables
+    /// use for "still valid".
     /// </summary>
     public static long MillisecondsOf(DateTime moment) =>
         (moment.Ticks / TimeSpan.TicksPerMillisecond) - (DateTime.UnixEpoch.Ticks / TimeSpan.TicksPerMillisecond);
 
-    private static DataException CreateTypeError(Schema schema, object value) => new($"Invalid type for {schema}: {value.GetType().Name}");
+    private static DataException CreateTypeError(Schema schema, object value) =>
+        new($"Invalid type for {schema}: {value.GetType().Name}");
 }

@@ -2,7 +2,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A converter that needs neither headers nor a server. As in Kafka, each of them can also convert header values.</summary>
+/// <summary>
+/// A converter that needs neither headers nor a server. As in Kafka, each of them can also convert header values.
+/// </summary>
 public abstract class PlainConverter : Converter
 {
     public override ConfigDefinition Config { get; } = [];
@@ -12,11 +14,17 @@ public abstract class PlainConverter : Converter
     }
 
     public sealed override ValueTask<byte[]?> WriteAsync(
-        string topic, IList<KeyValuePair<string, byte[]?>> headers, SchemaAndValue data, CancellationToken cancellation) =>
+        string topic,
+        IList<KeyValuePair<string, byte[]?>> headers,
+        SchemaAndValue data,
+        CancellationToken cancellation) =>
         new(Write(data));
 
     public sealed override ValueTask<SchemaAndValue> ReadAsync(
-        string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation) =>
+        string topic,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        byte[]? bytes,
+        CancellationToken cancellation) =>
         new(Read(bytes));
 
     /// <exception cref="DataException">The value does not fit.</exception>
@@ -37,7 +45,8 @@ public abstract class PlainHeaderConverter : HeaderConverter
 
     public override void Start(ConfigValues config) => _converter.Start(config, isKey: false);
 
-    public override byte[]? Write(string topic, Header header) => _converter.Write(new SchemaAndValue(header.Schema, header.Value));
+    public override byte[]? Write(string topic, Header header) =>
+        _converter.Write(new SchemaAndValue(header.Schema, header.Value));
 
     public override SchemaAndValue Read(string topic, string name, byte[]? bytes) => _converter.Read(bytes);
 }

@@ -25,7 +25,8 @@ public abstract class PrimitiveConverter<T> : PlainConverter
 
         if (data.Value is not T value)
         {
-            throw new DataException($"The converter writes {TypeName}, and the value is a {data.Value.GetType().Name}.");
+            throw new DataException(
+                $"The converter writes {TypeName}, and the value is a {data.Value.GetType().Name}.");
         }
 
         var bytes = new byte[_size];
@@ -42,7 +43,8 @@ public abstract class PrimitiveConverter<T> : PlainConverter
 
         if (bytes.Length != _size)
         {
-            throw new DataException($"Failed to deserialize {TypeName}: it has {_size} bytes, and there are {bytes.Length}");
+            throw new DataException(
+                $"Failed to deserialize {TypeName}: it has {_size} bytes, and there are {bytes.Length}");
         }
 
         return new SchemaAndValue(_schema, Read(bytes.AsSpan()));
@@ -73,7 +75,8 @@ public sealed class BooleanConverter() : PrimitiveConverter<bool>(Schema.Boolean
 [Plugin("org.apache.kafka.connect.converters.ShortConverter")]
 public sealed class ShortConverter() : PrimitiveConverter<short>(Schema.Int16, sizeof(short))
 {
-    private protected override void Write(Span<byte> bytes, short value) => BinaryPrimitives.WriteInt16BigEndian(bytes, value);
+    private protected override void Write(Span<byte> bytes, short value) =>
+        BinaryPrimitives.WriteInt16BigEndian(bytes, value);
 
     private protected override short Read(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt16BigEndian(bytes);
 }
@@ -82,7 +85,8 @@ public sealed class ShortConverter() : PrimitiveConverter<short>(Schema.Int16, s
 [Plugin("org.apache.kafka.connect.converters.IntegerConverter")]
 public sealed class IntegerConverter() : PrimitiveConverter<int>(Schema.Int32, sizeof(int))
 {
-    private protected override void Write(Span<byte> bytes, int value) => BinaryPrimitives.WriteInt32BigEndian(bytes, value);
+    private protected override void Write(Span<byte> bytes, int value) =>
+        BinaryPrimitives.WriteInt32BigEndian(bytes, value);
 
     private protected override int Read(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(bytes);
 }
@@ -91,7 +95,8 @@ public sealed class IntegerConverter() : PrimitiveConverter<int>(Schema.Int32, s
 [Plugin("org.apache.kafka.connect.converters.LongConverter")]
 public sealed class LongConverter() : PrimitiveConverter<long>(Schema.Int64, sizeof(long))
 {
-    private protected override void Write(Span<byte> bytes, long value) => BinaryPrimitives.WriteInt64BigEndian(bytes, value);
+    private protected override void Write(Span<byte> bytes, long value) =>
+        BinaryPrimitives.WriteInt64BigEndian(bytes, value);
 
     private protected override long Read(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt64BigEndian(bytes);
 }
@@ -100,7 +105,8 @@ public sealed class LongConverter() : PrimitiveConverter<long>(Schema.Int64, siz
 [Plugin("org.apache.kafka.connect.converters.FloatConverter")]
 public sealed class FloatConverter() : PrimitiveConverter<float>(Schema.Float32, sizeof(float))
 {
-    private protected override void Write(Span<byte> bytes, float value) => BinaryPrimitives.WriteSingleBigEndian(bytes, value);
+    private protected override void Write(Span<byte> bytes, float value) =>
+        BinaryPrimitives.WriteSingleBigEndian(bytes, value);
 
     private protected override float Read(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadSingleBigEndian(bytes);
 }
@@ -109,7 +115,8 @@ public sealed class FloatConverter() : PrimitiveConverter<float>(Schema.Float32,
 [Plugin("org.apache.kafka.connect.converters.DoubleConverter")]
 public sealed class DoubleConverter() : PrimitiveConverter<double>(Schema.Float64, sizeof(double))
 {
-    private protected override void Write(Span<byte> bytes, double value) => BinaryPrimitives.WriteDoubleBigEndian(bytes, value);
+    private protected override void Write(Span<byte> bytes, double value) =>
+        BinaryPrimitives.WriteDoubleBigEndian(bytes, value);
 
     private protected override double Read(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadDoubleBigEndian(bytes);
 }

@@ -13,7 +13,8 @@ public sealed class SimpleHeaderConverter : HeaderConverter
     {
     }
 
-    public override byte[]? Write(string topic, Header header) => header.Value is null ? null : Encoding.UTF8.GetBytes(ValueText.Write(header.Value));
+    public override byte[]? Write(string topic, Header header) =>
+        header.Value is null ? null : Encoding.UTF8.GetBytes(ValueText.Write(header.Value));
 
     public override SchemaAndValue Read(string topic, string name, byte[]? bytes) =>
         bytes is null ? default : ValueText.Read(Encoding.UTF8.GetString(bytes));

@@ -22,11 +22,14 @@ public sealed class StringConverter : PlainConverter
         },
     ];
 
-    public override void Start(ConfigValues config, bool isKey) => _encoding = FindEncoding(config.GetString(EncodingName))!;
+    public override void Start(ConfigValues config, bool isKey) =>
+        _encoding = FindEncoding(config.GetString(EncodingName))!;
 
-    internal override byte[]? Write(SchemaAndValue data) => data.Value is null ? null : _encoding.GetBytes(JavaText.Of(data.Value));
+    internal override byte[]? Write(SchemaAndValue data) =>
+        data.Value is null ? null : _encoding.GetBytes(JavaText.Of(data.Value));
 
-    internal override SchemaAndValue Read(byte[]? bytes) => new(OptionalString, bytes is null ? null : _encoding.GetString(bytes));
+    internal override SchemaAndValue Read(byte[]? bytes) =>
+        new(OptionalString, bytes is null ? null : _encoding.GetString(bytes));
 
     private static Encoding? FindEncoding(string name)
     {

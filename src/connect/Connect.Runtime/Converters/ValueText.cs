@@ -4,7 +4,8 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Values as strings without a schema, as Kafka's workers write them: <c>12</c>, <c>2026-01-31</c>, <c>["a",1.5]</c>, <c>{"a":true}</c>.
+/// Values as strings without a schema, as Kafka's workers write them: <c>12</c>, <c>2026-01-31</c>, <c>["a",1.5]</c>,
+/// <c>{"a":true}</c>.
 /// </summary>
 internal static class ValueText
 {
@@ -30,11 +31,17 @@ internal static class ValueText
                 text.Append('"').Append(escaped).Append('"');
                 break;
             case string or byte[]:
-            case null or bool or sbyte or short or int or long or float or double or BigDecimal or DateOnly or TimeOnly or DateTime:
+            case null or bool or sbyte or short or int or long or float or double or BigDecimal or DateOnly or TimeOnly
+                or DateTime:
                 text.Append(JavaText.Of(value));
                 break;
             case Struct fields:
-                AppendItems(text, '{', fields.Schema.Fields.Select((field, index) => ((object?)field.Name, fields[index])), '}', hasKeys: true);
+                AppendItems(
+                    text,
+                    '{',
+                    fields.Schema.Fields.Select((field, index) => ((object?)field.Name, fields[index])),
+                    '}',
+                    hasKeys: true);
                 break;
             case IReadOnlyDictionary<object, object?> map:
                 AppendItems(text, '{', map.Select(pair => ((object?)pair.Key, pair.Value)), '}', hasKeys: true);
@@ -47,7 +54,8 @@ internal static class ValueText
         }
     }
 
-    private static void AppendItems(StringBuilder text, char begin, IEnumerable<(object? Key, object? Value)> items, char end, bool hasKeys)
+    private static void AppendItems(
+        StringBuilder text, char begin, IEnumerable<(object? Key, object? Value)> items, char end, bool hasKeys)
     {
         text.Append(begin);
         var isFirst = true;

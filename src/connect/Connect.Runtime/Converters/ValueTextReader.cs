@@ -6,7 +6,8 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Infers the type of a string by the rules of Kafka's header converter: the smallest type that holds a number, times in ISO 8601, lists and maps.
+/// Infers the type of a string by the rules of Kafka's header converter: the smallest type that holds a number, times
+/// in ISO 8601, lists and maps.
 /// </summary>
 internal sealed class ValueTextReader
 {
@@ -79,7 +80,8 @@ internal sealed class ValueTextReader
     private static SchemaAndValue? ParseTimestamp(string text)
     {
         var asUtc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
-        if (!DateTime.TryParseExact(text, JavaText.TimestampFormat, CultureInfo.InvariantCulture, asUtc, out var moment))
+        if (!DateTime.TryParseExact(
+            text, JavaText.TimestampFormat, CultureInfo.InvariantCulture, asUtc, out var moment))
         {
             return null;
         }
@@ -89,7 +91,8 @@ internal sealed class ValueTextReader
 
     private static SchemaAndValue? ParseTimeOfDay(string text)
     {
-        if (!TimeOnly.TryParseExact(text, JavaText.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
+        if (!TimeOnly.TryParseExact(
+            text, JavaText.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var time))
         {
             return null;
         }
@@ -99,7 +102,8 @@ internal sealed class ValueTextReader
 
     private static SchemaAndValue? ParseDate(string text)
     {
-        if (!DateOnly.TryParseExact(text, JavaText.DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
+        if (!DateOnly.TryParseExact(
+            text, JavaText.DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
         {
             return null;
         }
@@ -125,10 +129,14 @@ internal sealed class ValueTextReader
         var asDouble = double.Parse(word, CultureInfo.InvariantCulture);
         value = asInteger switch
         {
-            { } integer when integer >= sbyte.MinValue && integer <= sbyte.MaxValue => new SchemaAndValue(Schema.Int8, (sbyte)integer),
-            { } integer when integer >= short.MinValue && integer <= short.MaxValue => new SchemaAndValue(Schema.Int16, (short)integer),
-            { } integer when integer >= int.MinValue && integer <= int.MaxValue => new SchemaAndValue(Schema.Int32, (int)integer),
-            { } integer when integer >= long.MinValue && integer <= long.MaxValue => new SchemaAndValue(Schema.Int64, (long)integer),
+            { } integer when integer >= sbyte.MinValue && integer <= sbyte.MaxValue =>
+                new SchemaAndValue(Schema.Int8, (sbyte)integer),
+            { } integer when integer >= short.MinValue && integer <= short.MaxValue =>
+                new SchemaAndValue(Schema.Int16, (short)integer),
+            { } integer when integer >= int.MinValue && integer <= int.MaxValue =>
+                new SchemaAndValue(Schema.Int32, (int)integer),
+            { } integer when integer >= long.MinValue && integer <= long.MaxValue =>
+                new SchemaAndValue(Schema.Int64, (long)integer),
             _ when number.Scale != 0 && float.IsFinite(asFloat) => new SchemaAndValue(Schema.Float32, asFloat),
             _ when number.Scale != 0 && double.IsFinite(asDouble) => new SchemaAndValue(Schema.Float64, asDouble),
             _ => new SchemaAndValue(LogicalTypes.DecimalSchema(number.Scale), number),
@@ -280,7 +288,8 @@ internal sealed class ValueTextReader
             map[names[i]!] = values[i];
         }
 
-        value = new SchemaAndValue(new Schema(SchemaType.Map) { KeySchema = keySchema, ValueSchema = valueSchema }, map);
+        value = new SchemaAndValue(
+            new Schema(SchemaType.Map) { KeySchema = keySchema, ValueSchema = valueSchema }, map);
         return true;
     }
 
@@ -289,7 +298,9 @@ internal sealed class ValueTextReader
     {
         foreach (var (length, read) in TimeParsers)
         {
-            if (char.IsAsciiDigit(_text[_position]) && _position + length <= _text.Length && read(_text.Substring(_position, length)) is { } time)
+            if (char.IsAsciiDigit(_text[_position])
+                && _position + length <= _text.Length
+                && read(_text.Substring(_position, length)) is { } time)
             {
                 _position += length;
                 value = time;
@@ -309,7 +320,9 @@ internal sealed class ValueTextReader
         return word.Trim();
     }
 
-    /// <summary>Consumes the comma after an item. The last item may be followed by the closing bracket instead.</summary>
+    /// <summary>
+    /// Consumes the comma after an item. The last item may be followed by the closing bracket instead.
+    /// </summary>
     private bool TryEndItem(char closingBracket) => TryConsume(',') || IsNext(closingBracket);
 
     private bool TryConsume(char expected)

@@ -3,7 +3,8 @@ namespace Milena.Connect.Runtime;
 /// <summary>A package with plug-ins.</summary>
 /// <param name="Kinds">Some of source, sink, transform, converter and database.</param>
 /// <param name="State">Whether connectors can use it.</param>
-public sealed record ConnectorPackage(string Id, string Version, string Description, IReadOnlyList<string> Kinds, PackageState State)
+public sealed record ConnectorPackage(
+    string Id, string Version, string Description, IReadOnlyList<string> Kinds, PackageState State)
 {
     /// <summary>Whether Milena supports it like a built-in package. Otherwise it has community support.</summary>
     public bool IsOfMilena { get; init; }

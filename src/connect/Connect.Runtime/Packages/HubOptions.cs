@@ -6,7 +6,9 @@ namespace Milena.Connect.Runtime;
 /// <remarks>Not a record, so that the key is in no <see cref="object.ToString"/>.</remarks>
 public sealed class HubOptions
 {
-    /// <summary>The topic with the list of installed packages, and with each node's report on installing them.</summary>
+    /// <summary>
+    /// The topic with the list of installed packages, and with each node's report on installing them.
+    /// </summary>
     public const string ListTopic = "_connect-hub";
 
     /// <summary>The topic with the files of the installed packages.</summary>
@@ -18,7 +20,9 @@ public sealed class HubOptions
     /// <summary>Where the packages are unpacked. The worker deletes all other folders in it.</summary>
     public required string Folder { get; init; }
 
-    /// <summary>The secret with which all workers sign their records. A worker ignores records without its signature.</summary>
+    /// <summary>
+    /// The secret with which all workers sign their records. A worker ignores records without its signature.
+    /// </summary>
     public required string Key { get; init; }
 
     /// <summary>The users that may install and remove packages through this worker.</summary>
@@ -27,7 +31,9 @@ public sealed class HubOptions
     public required IPackageBundles Bundles { get; init; }
 }
 
-/// <summary>Makes and unpacks bundles. A bundle is one file with a package and all that it needs, for any system and processor.</summary>
+/// <summary>
+/// Makes and unpacks bundles. A bundle is one file with a package and all that it needs, for any system and processor.
+/// </summary>
 public interface IPackageBundles
 {
     /// <summary>Whether this node has feeds to install from.</summary>
@@ -35,10 +41,14 @@ public interface IPackageBundles
 
     /// <param name="version">Null for the newest.</param>
     /// <param name="bundle">The file to create.</param>
-    /// <exception cref="Http.RejectedException">There is no such package, it is refused, or a feed does not respond.</exception>
+    /// <exception cref="Http.RejectedException">
+    /// There is no such package, it is refused, or a feed does not respond.
+    /// </exception>
     Task DownloadAsync(string id, string? version, string bundle, CancellationToken cancellation);
 
-    /// <summary>Creates a folder with the files that this machine needs, whole or not at all. Nothing of it is loaded.</summary>
+    /// <summary>
+    /// Creates a folder with the files that this machine needs, whole or not at all. Nothing of it is loaded.
+    /// </summary>
     /// <exception cref="Http.RejectedException">It holds no plug-in for this program, or cannot be written.</exception>
     Task<ConnectorPackage> UnpackAsync(string bundle, string folder, CancellationToken cancellation);
 }

@@ -14,8 +14,10 @@ internal static class HubTopics
             await StateTopics.CreateAsync(admin, topic, 1, null, configs, cancellation);
         }
 
-        var currentConfigs = await StateTopics.RetryWhileTopicUnknownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
-        foreach (var (name, value) in configs.Where(config => currentConfigs.GetValueOrDefault(config.Key)?.Value != config.Value))
+        var currentConfigs = await StateTopics.RetryWhileTopicUnknownAsync(
+            () => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation);
+        foreach (var (name, value) in configs.Where(
+            config => currentConfigs.GetValueOrDefault(config.Key)?.Value != config.Value))
         {
             await admin.AlterConfigAsync(ConfigResource.Topic(topic), name, value, cancellation);
         }

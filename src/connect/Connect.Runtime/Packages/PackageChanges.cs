@@ -21,9 +21,13 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     private static readonly TimeSpan NodeReportTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Installs a version beside the others. One that is installed already is uploaded again, which repairs its files.</summary>
+    /// <summary>
+    /// Installs a version beside the others. One that is installed already is uploaded again, which repairs its files.
+    /// </summary>
     /// <param name="version">Null for the newest.</param>
-    /// <exception cref="RejectedException">The package is not found or is refused, or the cluster does not respond.</exception>
+    /// <exception cref="RejectedException">
+    /// The package is not found or is refused, or the cluster does not respond.
+    /// </exception>
     public async Task<SharedPackage> InstallAsync(string id, string? version, Principal user)
     {
         // Wait for the follower first: it empties the scratch folder when it starts.
@@ -38,7 +42,8 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     /// <param name="version">Null for all.</param>
     /// <param name="check">Gets the packages that would be removed, and may refuse.</param>
     /// <exception cref="RejectedException">There is no such package, or the cluster does not respond.</exception>
-    public async Task<IReadOnlyList<SharedPackage>> RemoveAsync(string id, string? version, Principal user, Action<List<SharedPackage>> check)
+    public async Task<IReadOnlyList<SharedPackage>> RemoveAsync(
+        string id, string? version, Principal user, Action<List<SharedPackage>> check)
     {
         List<SharedPackage> removed = [];
         await ChangeListAsync(packages =>
@@ -63,13 +68,15 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         var others = packages.Where(package => !package.Is(id, version)).ToList();
         if (others.Count >= MaxPackages)
         {
-            throw new RejectedException(StatusCodes.Status409Conflict, $"A cluster has at most {MaxPackages} packages. Remove one first.");
+            throw new RejectedException(
+                StatusCodes.Status409Conflict, $"A cluster has at most {MaxPackages} packages. Remove one first.");
         }
 
         return others;
     }
 
-    private static string? TruncateText(string? text, int length) => text?.Length > length ? $"{text[..length]}…" : text;
+    private static string? TruncateText(string? text, int length) =>
+        text?.Length > length ? $"{text[..length]}…" : text;
 
     /// <summary>Downloads a package's bundle, checks it by unpacking it, and uploads it to the cluster.</summary>
     private async Task<SharedPackage> CopyFromFeedAsync(
@@ -169,24 +176,31 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         {
             return await work(timeout.Token);
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException or IOException or UnauthorizedAccessException)
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException or IOException or UnauthorizedAccessException)
         {
             var reason = e switch
             {
                 OperationCanceledException when shared.Stopping.IsCancellationRequested => "The node stops.",
-                OperationCanceledException => shared.Problem ?? $"It has taken more than {limit.TotalMinutes:0} minutes.",
+                OperationCanceledException =>
+                    shared.Problem ?? $"It has taken more than {limit.TotalMinutes:0} minutes.",
                 _ => e.Message,
             };
-            throw new RejectedException(StatusCodes.Status503ServiceUnavailable, $"The change is not confirmed. {reason}", e);
+            throw new RejectedException(
+                StatusCodes.Status503ServiceUnavailable, $"The change is not confirmed. {reason}", e);
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{User} has installed the package {Id} {Version} for the cluster; SHA-256 {Hash}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "{User} has installed the package {Id} {Version} for the cluster; SHA-256 {Hash}")]
     private static partial void Installed(ILogger log, Principal user, string id, string version, string hash);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "{User} has removed the package {Id} {Version} from the cluster")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "{User} has removed the package {Id} {Version} from the cluster")]
     private static partial void Removed(ILogger log, Principal user, string id, string version);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The files of {Id} {Version} stay in the topic {Topic}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The files of {Id} {Version} stay in the topic {Topic}: {Reason}")]
     private static partial void NotFreed(ILogger log, string id, string version, string topic, string reason);
 }

@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Keeps bundles in a compacted topic, in pieces. A node reads only the bundles that it lacks. Thread-safe.</summary>
+/// <summary>
+/// Keeps bundles in a compacted topic, in pieces. A node reads only the bundles that it lacks. Thread-safe.
+/// </summary>
 internal sealed class PackageFiles(MilenaClient client)
 {
     private const int PieceBytes = 256 << 10;
@@ -60,7 +62,9 @@ internal sealed class PackageFiles(MilenaClient client)
             timeout.CancelAfter(Timeout);
             foreach (var record in await consumer.PollAsync(timeout.Token))
             {
-                if (pieceCount < upload.Pieces && record.Key == $"{upload.Id}/{pieceCount}" && record.Value is { } piece)
+                if (pieceCount < upload.Pieces
+                    && record.Key == $"{upload.Id}/{pieceCount}"
+                    && record.Value is { } piece)
                 {
                     hash.AppendData(piece);
                     await file.WriteAsync(piece, cancellation);
@@ -75,13 +79,15 @@ internal sealed class PackageFiles(MilenaClient client)
             }
             else if (TimeProvider.System.GetElapsedTime(lastProgress) > Timeout)
             {
-                throw new ClientException(ErrorCode.RequestTimedOut, $"The topic {HubOptions.FilesTopic} gives no records.");
+                throw new ClientException(
+                    ErrorCode.RequestTimedOut, $"The topic {HubOptions.FilesTopic} gives no records.");
             }
         }
 
         if (Convert.ToHexStringLower(hash.GetHashAndReset()) != upload.Sha256)
         {
-            throw new InvalidDataException($"Its files in the topic {HubOptions.FilesTopic} are missing or changed. Install it again.");
+            throw new InvalidDataException(
+                $"Its files in the topic {HubOptions.FilesTopic} are missing or changed. Install it again.");
         }
     }
 
@@ -90,10 +96,14 @@ internal sealed class PackageFiles(MilenaClient client)
     {
         await HubTopics.PrepareAsync(client.Admin, HubOptions.FilesTopic, Configs, cancellation);
         await using var producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
-        await Task.WhenAll(Enumerable.Range(0, upload.Pieces).Select(piece => SendPieceAsync(producer, $"{upload.Id}/{piece}", null, cancellation)));
+        await Task.WhenAll(
+            Enumerable.Range(0, upload.Pieces)
+                .Select(piece => SendPieceAsync(producer, $"{upload.Id}/{piece}", null, cancellation)));
     }
 
-    /// <summary>The part of the upload's offset range that the topic still has; empty if the topic is missing.</summary>
+    /// <summary>
+    /// The part of the upload's offset range that the topic still has; empty if the topic is missing.
+    /// </summary>
     private async Task<(long Start, long End)> FindReadableRangeAsync(
         Consumer<string, byte[]> consumer, Upload upload, CancellationToken cancellation)
     {
@@ -107,9 +117,13 @@ internal sealed class PackageFiles(MilenaClient client)
         return (Math.Max(upload.From, logStartOffset), Math.Min(upload.To, endOffset));
     }
 
-    private static async Task<long> GetEndOffsetAsync(Consumer<string, byte[]> consumer, CancellationToken cancellation) =>
+    private static async Task<long> GetEndOffsetAsync(
+        Consumer<string, byte[]> consumer, CancellationToken cancellation) =>
         (await consumer.QueryOffsetsAsync([Partition], OffsetQuery.End, false, cancellation))[Partition];
 
-    private static async Task SendPieceAsync(Producer producer, string key, byte[]? value, CancellationToken cancellation) =>
-        await producer.SendAsync(HubOptions.FilesTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0, cancellation: cancellation);
+    private static async Task SendPieceAsync(
+        Producer producer, string key, byte[]? value, CancellationToken cancellation) =>
+        await producer.SendAsync(
+            HubOptions.FilesTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0,
+            cancellation: cancellation);
 }

@@ -14,9 +14,12 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
 
     private readonly string _listFile = Path.Combine(options.Folder, "list.json");
 
-    public string PathOf(SharedPackage package) => Path.Combine(options.Folder, FileNames.AvoidDevice(package.FolderName));
+    public string PathOf(SharedPackage package) =>
+        Path.Combine(options.Folder, FileNames.AvoidDevice(package.FolderName));
 
-    /// <summary>Reads the copy of the list, and deletes what a killed node has left unfinished. Call it before all else.</summary>
+    /// <summary>
+    /// Reads the copy of the list, and deletes what a killed node has left unfinished. Call it before all else.
+    /// </summary>
     public IReadOnlyList<SharedPackage> Open()
     {
         if (Directory.Exists(_scratchFolder))
@@ -31,7 +34,8 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
 
         try
         {
-            return JsonSerializer.Deserialize<List<SharedPackage>>(File.ReadAllBytes(_listFile), JsonSerializerOptions.Web)!;
+            return JsonSerializer.Deserialize<List<SharedPackage>>(
+                File.ReadAllBytes(_listFile), JsonSerializerOptions.Web)!;
         }
         catch (JsonException e)
         {
@@ -67,7 +71,8 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
         File.Move(newListFile, _listFile, overwrite: true);
         DiskSync.SyncFolder(options.Folder);
         var errors = new List<string>();
-        foreach (var folder in Directory.GetDirectories(options.Folder).Except([_scratchFolder, .. packages.Select(PathOf)]))
+        foreach (var folder in Directory.GetDirectories(options.Folder)
+            .Except([_scratchFolder, .. packages.Select(PathOf)]))
         {
             try
             {
@@ -100,7 +105,9 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
                 return null;
             });
         }
-        catch (Exception e) when (e is ClientException or RejectedException or InvalidDataException or IOException or UnauthorizedAccessException)
+        catch (Exception e)
+            when (e is ClientException or RejectedException or InvalidDataException or IOException
+                or UnauthorizedAccessException)
         {
             return e.Message;
         }

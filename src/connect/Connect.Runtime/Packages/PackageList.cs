@@ -3,7 +3,9 @@ using System.Text.Json.Serialization;
 namespace Milena.Connect.Runtime;
 
 /// <summary>All packages that are installed for the cluster. Each change writes the whole list.</summary>
-/// <param name="Offset">The offset that its writer expected it to get. Readers ignore it at any other. -1 if there is no list.</param>
+/// <param name="Offset">
+/// The offset that its writer expected it to get. Readers ignore it at any other. -1 if there is no list.
+/// </param>
 /// <param name="Previous">The offset of the list that it replaces.</param>
 internal sealed record PackageList(long Offset, long Previous, IReadOnlyList<SharedPackage> Packages)
 {
@@ -12,24 +14,40 @@ internal sealed record PackageList(long Offset, long Previous, IReadOnlyList<Sha
 
 /// <summary>One version of a package, as the list stores it.</summary>
 internal sealed record SharedPackage(
-    string Id, string Version, string Description, IReadOnlyList<string> Kinds, bool IsOfMilena, string? Authors, string? License,
-    string? ProjectUrl, string InstalledBy, long InstalledAtMs, Upload Upload)
+    string Id,
+    string Version,
+    string Description,
+    IReadOnlyList<string> Kinds,
+    bool IsOfMilena,
+    string? Authors,
+    string? License,
+    string? ProjectUrl,
+    string InstalledBy,
+    long InstalledAtMs,
+    Upload Upload)
 {
-    /// <summary>The name has the hash in it, because .NET would not read other assemblies from a path that it has loaded before.</summary>
+    /// <summary>
+    /// The name has the hash in it, because .NET would not read other assemblies from a path that it has loaded before.
+    /// </summary>
     [JsonIgnore]
     public string FolderName => $"{Id}.{Version}-{Upload.Sha256[..12]}";
 
     /// <param name="version">Null for any.</param>
     public bool Is(string id, string? version) =>
-        Id.Equals(id, StringComparison.OrdinalIgnoreCase) && (version is null || Version.Equals(version, StringComparison.OrdinalIgnoreCase));
+        Id.Equals(id, StringComparison.OrdinalIgnoreCase)
+        && (version is null || Version.Equals(version, StringComparison.OrdinalIgnoreCase));
 }
 
-/// <summary>Where a bundle is in the topic of files. Its pieces have the keys <c>ID/0</c>, <c>ID/1</c> and so on.</summary>
+/// <summary>
+/// Where a bundle is in the topic of files. Its pieces have the keys <c>ID/0</c>, <c>ID/1</c> and so on.
+/// </summary>
 /// <param name="From">No piece has a lower offset.</param>
 /// <param name="To">All pieces have lower offsets.</param>
 internal sealed record Upload(string Id, int Pieces, long From, long To, string Sha256);
 
 /// <summary>A node's result of installing the packages of a list.</summary>
 /// <param name="List">The <see cref="PackageList.Offset"/>.</param>
-/// <param name="Problems">For each <see cref="SharedPackage.FolderName"/>, why the package cannot be used; null if it is ready.</param>
+/// <param name="Problems">
+/// For each <see cref="SharedPackage.FolderName"/>, why the package cannot be used; null if it is ready.
+/// </param>
 internal sealed record NodeReport(int Node, long List, IReadOnlyDictionary<string, string?> Problems);

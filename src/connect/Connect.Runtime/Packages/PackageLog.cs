@@ -7,7 +7,9 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Reads and writes the topic with the list of packages, until an error or the end of the topic. Thread-safe.</summary>
+/// <summary>
+/// Reads and writes the topic with the list of packages, until an error or the end of the topic. Thread-safe.
+/// </summary>
 /// <remarks>
 /// Write access to the topic must not be enough to install code, so each value is signed:
 /// <code>
@@ -34,7 +36,8 @@ internal sealed class PackageLog : IAsyncDisposable
     private readonly byte[] _key;
     private readonly TopicFollower<string> _follower;
     private volatile PackageList? _list;
-    private volatile ImmutableSortedDictionary<int, NodeReport> _reports = ImmutableSortedDictionary<int, NodeReport>.Empty;
+    private volatile ImmutableSortedDictionary<int, NodeReport> _reports =
+        ImmutableSortedDictionary<int, NodeReport>.Empty;
     private volatile bool _hasForeignList;
 
     private PackageLog(MilenaClient client, Guid topicId, string key, Action moved)
@@ -42,7 +45,11 @@ internal sealed class PackageLog : IAsyncDisposable
         _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
         _topicId = topicId;
         _key = Encoding.UTF8.GetBytes(key);
-        var following = new FollowOptions<string>(HubOptions.ListTopic, ApplyRecord) { IsOrdered = true, Moved = _ => moved() };
+        var following = new FollowOptions<string>(HubOptions.ListTopic, ApplyRecord)
+        {
+            IsOrdered = true,
+            Moved = _ => moved(),
+        };
         _follower = new TopicFollower<string>(client, following, topicId, 1);
     }
 
@@ -60,14 +67,17 @@ internal sealed class PackageLog : IAsyncDisposable
 
     /// <summary>Creates the topic if it is missing, and begins to read it.</summary>
     /// <param name="moved">Called after records were read.</param>
-    public static async Task<PackageLog> OpenAsync(MilenaClient client, string key, Action moved, CancellationToken cancellation)
+    public static async Task<PackageLog> OpenAsync(
+        MilenaClient client, string key, Action moved, CancellationToken cancellation)
     {
         var topicId = await HubTopics.PrepareAsync(client.Admin, HubOptions.ListTopic, Configs, cancellation);
         return new PackageLog(client, topicId, key, moved);
     }
 
     /// <summary>Completes when all that was written before the call is read.</summary>
-    /// <param name="pastOpenTransactions">As in <see cref="TopicFollower{TKey}.GetEndOffsetsAsync"/>. A writer needs it to know its offset.</param>
+    /// <param name="pastOpenTransactions">
+    /// As in <see cref="TopicFollower{TKey}.GetEndOffsetsAsync"/>. A writer needs it to know its offset.
+    /// </param>
     /// <returns>The offset up to which it has read.</returns>
     public async Task<long> CatchUpAsync(bool pastOpenTransactions, CancellationToken cancellation)
     {
@@ -101,7 +111,8 @@ internal sealed class PackageLog : IAsyncDisposable
         return offset == list.Offset;
     }
 
-    public Task ReportAsync(NodeReport report, CancellationToken cancellation) => SendSignedAsync(ReportKey, report, cancellation);
+    public Task ReportAsync(NodeReport report, CancellationToken cancellation) =>
+        SendSignedAsync(ReportKey, report, cancellation);
 
     public async ValueTask DisposeAsync()
     {
@@ -114,7 +125,8 @@ internal sealed class PackageLog : IAsyncDisposable
         var json = JsonSerializer.SerializeToUtf8Bytes(content, Json);
         byte[] value = [.. ComputeSignature(key, json), .. json];
         var delivery = await _producer.SendAsync(
-            HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0, cancellation: cancellation);
+            HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0,
+            cancellation: cancellation);
         return delivery.Offset;
     }
 
@@ -132,7 +144,8 @@ internal sealed class PackageLog : IAsyncDisposable
         }
 
         var json = value.AsSpan(SignatureLength);
-        if (!CryptographicOperations.FixedTimeEquals(ComputeSignature(record.Key, json), value.AsSpan(0, SignatureLength)))
+        if (!CryptographicOperations.FixedTimeEquals(
+            ComputeSignature(record.Key, json), value.AsSpan(0, SignatureLength)))
         {
             _hasForeignList |= record.Key == ListKey;
         }

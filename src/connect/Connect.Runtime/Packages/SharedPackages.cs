@@ -5,9 +5,12 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Follows the cluster's list of packages, makes this node's folder match it, and reports the result. Thread-safe.</summary>
+/// <summary>
+/// Follows the cluster's list of packages, makes this node's folder match it, and reports the result. Thread-safe.
+/// </summary>
 /// <param name="plugins">The worker's catalog. It is not asked while the list is empty.</param>
-internal sealed partial class SharedPackages(MilenaClient client, HubOptions options, Func<PluginCatalog> plugins, ILogger logger) : IAsyncDisposable
+internal sealed partial class SharedPackages(
+    MilenaClient client, HubOptions options, Func<PluginCatalog> plugins, ILogger logger) : IAsyncDisposable
 {
     private const int MaxProblemLength = 1000;
 
@@ -19,7 +22,8 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Channel<bool> _logAdvanced = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _logAdvanced = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private Task _running = Task.CompletedTask;
     private volatile PackageLog? _log;
     private volatile IReadOnlyList<SharedPackage>? _localPackages;
@@ -65,10 +69,12 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
         }
     }
 
-    public PackageList ListOf(PackageLog? log) => log?.List ?? PackageList.None with { Packages = _localPackages ?? [] };
+    public PackageList ListOf(PackageLog? log) =>
+        log?.List ?? PackageList.None with { Packages = _localPackages ?? [] };
 
     public void Start() =>
-        _running = SupervisedLoop.Restarts(OnFailure).WithBackoff(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(30))
+        _running = SupervisedLoop.Restarts(OnFailure)
+            .WithBackoff(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(30))
             .Start(FollowListAsync, Stopping);
 
     public async ValueTask DisposeAsync()
@@ -80,7 +86,8 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
     private async Task FollowListAsync()
     {
         _localPackages ??= Folder.Open();
-        await using var log = await PackageLog.OpenAsync(client, options.Key, () => _logAdvanced.Writer.TryWrite(true), Stopping);
+        await using var log =
+            await PackageLog.OpenAsync(client, options.Key, () => _logAdvanced.Writer.TryWrite(true), Stopping);
         try
         {
             // Older lists must not be applied: they have packages that were removed since.
@@ -203,10 +210,13 @@ internal sealed partial class SharedPackages(MilenaClient client, HubOptions opt
         _failure = error.Message;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "This node cannot follow the plug-ins of the cluster, and tries again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "This node cannot follow the plug-ins of the cluster, and tries again: {Reason}")]
     private static partial void NotFollowed(ILogger log, Exception? unexpected, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The package {Id} {Version} cannot be used on this node: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The package {Id} {Version} cannot be used on this node: {Reason}")]
     private static partial void NotUsable(ILogger log, string id, string version, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A removed package stays on this node for now: {Reason}")]

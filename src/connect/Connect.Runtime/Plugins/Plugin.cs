@@ -6,7 +6,9 @@ using Milena.Connect.Api.Databases;
 namespace Milena.Connect.Runtime;
 
 /// <summary>A plug-in class that configurations can name.</summary>
-/// <param name="ClassName">The name shown in lists: its first <see cref="PluginAttribute"/>, or the full name of its class.</param>
+/// <param name="ClassName">
+/// The name shown in lists: its first <see cref="PluginAttribute"/>, or the full name of its class.
+/// </param>
 /// <param name="Names">All names by which it can be found.</param>
 public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<string> Names, string Version, Type Type)
 {
@@ -23,9 +25,12 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
 
     /// <summary>The description of the class, or else that of its assembly.</summary>
     internal string? Description =>
-        Type.GetCustomAttribute<DescriptionAttribute>()?.Description ?? Type.Assembly.GetCustomAttribute<AssemblyDescriptionAttribute>()?.Description;
+        Type.GetCustomAttribute<DescriptionAttribute>()?.Description
+        ?? Type.Assembly.GetCustomAttribute<AssemblyDescriptionAttribute>()?.Description;
 
-    /// <exception cref="ConfigException">The class cannot be instantiated: its constructor fails, or a dependency is missing.</exception>
+    /// <exception cref="ConfigException">
+    /// The class cannot be instantiated: its constructor fails, or a dependency is missing.
+    /// </exception>
     public T Create<T>()
         where T : class
     {
@@ -40,7 +45,8 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
             return (T)instance;
         }
         catch (Exception e)
-            when (e is TargetInvocationException or TypeInitializationException or TypeLoadException or MissingMethodException or IOException
+            when (e is TargetInvocationException or TypeInitializationException or TypeLoadException
+                or MissingMethodException or IOException
                 or BadImageFormatException)
         {
             var cause = e is TargetInvocationException { InnerException: { } inner } ? inner : e;
@@ -52,13 +58,17 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
     internal static Plugin? Of(Type type)
     {
         var isPublicAndConcrete = type.IsPublic && !type.IsAbstract;
-        if (!isPublicAndConcrete || PluginKinds.Of(type) is not { } kind || type.GetConstructor(Type.EmptyTypes) is null)
+        if (!isPublicAndConcrete
+            || PluginKinds.Of(type) is not { } kind
+            || type.GetConstructor(Type.EmptyTypes) is null)
         {
             return null;
         }
 
-        List<string> names = [.. type.GetCustomAttributes<PluginAttribute>().Select(attribute => attribute.Name), type.FullName!];
-        return new Plugin(kind, names[0], [.. names.SelectMany(WithShortForms).Distinct()], GetPackageVersion(type.Assembly), type);
+        List<string> names =
+            [.. type.GetCustomAttributes<PluginAttribute>().Select(attribute => attribute.Name), type.FullName!];
+        return new Plugin(
+            kind, names[0], [.. names.SelectMany(WithShortForms).Distinct()], GetPackageVersion(type.Assembly), type);
     }
 
     /// <summary>The package version, which may be a prerelease, without the commit suffix.</summary>
@@ -66,7 +76,10 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
         assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
             ?? assembly.GetName().Version?.ToString(3) ?? "0";
 
-    /// <summary>As Kafka's worker does: <c>org.example.FileSourceConnector</c> is also <c>FileSourceConnector</c> and <c>FileSource</c>.</summary>
+    /// <summary>
+    /// As Kafka's worker does: <c>org.example.FileSourceConnector</c> is also <c>FileSourceConnector</c> and
+    /// <c>FileSource</c>.
+    /// </summary>
     private static IEnumerable<string> WithShortForms(string name)
     {
         yield return name;

@@ -10,8 +10,8 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>The plug-ins of a worker: those built into its program, and those in its folders. Thread-safe.</summary>
 /// <remarks>
-/// The folders are scanned again on look-up, so that a worker finds a new plug-in without a restart. A running connector or task keeps its version
-/// until it is restarted.
+/// The folders are scanned again on look-up, so that a worker finds a new plug-in without a restart. A running
+/// connector or task keeps its version until it is restarted.
 /// </remarks>
 public sealed partial class PluginCatalog
 {
@@ -31,12 +31,15 @@ public sealed partial class PluginCatalog
     {
     }
 
-    /// <param name="paths">Folders with plug-ins, or parents of such folders (<c>plugin.path</c>). They need not exist yet.</param>
+    /// <param name="paths">
+    /// Folders with plug-ins, or parents of such folders (<c>plugin.path</c>). They need not exist yet.
+    /// </param>
     public PluginCatalog(IReadOnlyList<Assembly> assemblies, IReadOnlyList<string> paths, ILogger? logger = null)
     {
         _paths = paths;
         _logger = logger ?? NullLogger.Instance;
-        var types = assemblies.Prepend(typeof(PluginCatalog).Assembly).SelectMany(assembly => assembly.GetExportedTypes());
+        var types = assemblies.Prepend(typeof(PluginCatalog).Assembly)
+            .SelectMany(assembly => assembly.GetExportedTypes());
         var plugins = types.Select(Plugin.Of).OfType<Plugin>();
         _builtIn = [.. plugins.Select(plugin => WithDatabases(plugin) with { IsBuiltIn = true })];
         _snapshot = new Content(_builtIn, []);
@@ -48,14 +51,17 @@ public sealed partial class PluginCatalog
     /// <summary>The plug-in folders, including those that cannot be used.</summary>
     public IReadOnlyList<PluginFolder> Folders => ScanFolders(force: true).Folders;
 
-    /// <param name="version">As <c>connector.plugin.version</c> has it: a version, a range, or null for the newest.</param>
+    /// <param name="version">
+    /// As <c>connector.plugin.version</c> has it: a version, a range, or null for the newest.
+    /// </param>
     /// <returns>The newest version that is allowed; null for none.</returns>
     /// <exception cref="ConfigException">The version cannot be read.</exception>
     public Plugin? Find(PluginKind kind, string name, string? version = null) => Find([kind], name, version);
 
     /// <summary>Finds a source or sink connector.</summary>
     /// <inheritdoc cref="Find"/>
-    public Plugin? FindConnector(string name, string? version = null) => Find([PluginKind.Source, PluginKind.Sink], name, version);
+    public Plugin? FindConnector(string name, string? version = null) =>
+        Find([PluginKind.Source, PluginKind.Sink], name, version);
 
     /// <exception cref="ConfigException">
     /// The plug-in cannot be used, or does not exist. In that case the message lists the available ones.
@@ -78,15 +84,21 @@ public sealed partial class PluginCatalog
     {
         if (Find(kind, name, version) is not { } plugin)
         {
-            throw new ConfigException(setting, name, CreateNotFoundError(name, version, [kind], $"Class {name} could not be found.").Message);
+            throw new ConfigException(
+                setting, name, CreateNotFoundError(name, version, [kind], $"Class {name} could not be found.").Message);
         }
 
         return plugin.Create<T>();
     }
 
-    /// <summary>Creates the error for a plug-in that was not found: there is no such class, or not in this version.</summary>
-    /// <param name="noClass">The start of the message for an unknown class. The nearest and the available names are appended.</param>
-    internal ConfigException CreateNotFoundError(string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
+    /// <summary>
+    /// Creates the error for a plug-in that was not found: there is no such class, or not in this version.
+    /// </summary>
+    /// <param name="noClass">
+    /// The start of the message for an unknown class. The nearest and the available names are appended.
+    /// </param>
+    internal ConfigException CreateNotFoundError(
+        string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
     {
         var candidates = All.Where(plugin => kinds.Contains(plugin.Kind)).ToList();
         var otherVersions = candidates
@@ -119,16 +131,20 @@ public sealed partial class PluginCatalog
         return match;
 
         Plugin? FindIn(Content content) =>
-            kinds.Select(kind => content.Find(kind, name.Trim(), versions)).FirstOrDefault(plugin => plugin is not null);
+            kinds.Select(kind => content.Find(kind, name.Trim(), versions))
+                .FirstOrDefault(plugin => plugin is not null);
     }
 
     private Plugin WithDatabases(Plugin plugin) => plugin with { Databases = CreateDatabases() };
 
-    /// <exception cref="ConfigException">A dialect cannot be created. It is thrown last, so that the other dialects can still be used.</exception>
+    /// <exception cref="ConfigException">
+    /// A dialect cannot be created. It is thrown last, so that the other dialects can still be used.
+    /// </exception>
     private IEnumerable<DatabaseDialect> CreateDatabases()
     {
         ConfigException? failure = null;
-        foreach (var versions in All.Where(plugin => plugin.Kind == PluginKind.Database).GroupBy(plugin => plugin.ClassName))
+        foreach (var versions in All.Where(plugin => plugin.Kind == PluginKind.Database)
+            .GroupBy(plugin => plugin.ClassName))
         {
             DatabaseDialect dialect;
             try
@@ -153,7 +169,8 @@ public sealed partial class PluginCatalog
     /// <param name="force">False if a scan from the last second is good enough.</param>
     private Content ScanFolders(bool force)
     {
-        var canReuseScan = !force && TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastScanTimestamp)) < ScanInterval;
+        var canReuseScan = !force
+            && TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastScanTimestamp)) < ScanInterval;
         if (_paths.Count == 0 || canReuseScan)
         {
             return _snapshot;
@@ -179,14 +196,19 @@ public sealed partial class PluginCatalog
                 var folder = PluginFolder.Load(path);
 
                 // The folder must hold the same Plugin instances as All, because callers compare them.
-                _loadedFolders[path] = (fingerprint, folder with { Plugins = [.. folder.Plugins.Select(WithDatabases)] });
+                _loadedFolders[path] = (fingerprint,
+                    folder with { Plugins = [.. folder.Plugins.Select(WithDatabases)] });
                 isChanged = true;
                 LogLoadResult(folder);
             }
 
             if (isChanged)
             {
-                List<PluginFolder> folders = [.. _loadedFolders.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair => pair.Value.Folder)];
+                List<PluginFolder> folders =
+                [
+                    .. _loadedFolders.OrderBy(pair => pair.Key, StringComparer.Ordinal)
+                        .Select(pair => pair.Value.Folder),
+                ];
                 _snapshot = new Content([.. _builtIn, .. folders.SelectMany(folder => folder.Plugins)], folders);
             }
 
@@ -226,7 +248,10 @@ public sealed partial class PluginCatalog
 
         if (folder.Plugins.Count > 0)
         {
-            Loaded(_logger, folder.Path, string.Join(", ", folder.Plugins.Select(plugin => $"{plugin.ClassName} {plugin.Version}")));
+            Loaded(
+                _logger,
+                folder.Path,
+                string.Join(", ", folder.Plugins.Select(plugin => $"{plugin.ClassName} {plugin.Version}")));
         }
     }
 
@@ -244,7 +269,8 @@ public sealed partial class PluginCatalog
     {
         private readonly FrozenDictionary<(PluginKind Kind, string Name), List<Plugin>> _byName = plugins
             .SelectMany(plugin => plugin.Names.Select(name => (Key: (plugin.Kind, name), Plugin: plugin)))
-            .GroupBy(entry => entry.Key).ToFrozenDictionary(group => group.Key, group => group.Select(entry => entry.Plugin).ToList());
+            .GroupBy(entry => entry.Key)
+            .ToFrozenDictionary(group => group.Key, group => group.Select(entry => entry.Plugin).ToList());
 
         public List<Plugin> Plugins => plugins;
 

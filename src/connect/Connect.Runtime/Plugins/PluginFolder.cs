@@ -14,8 +14,8 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     private static readonly Version HostVersion = typeof(Connector).Assembly.GetName().Version!;
 
     /// <summary>
-    /// The plug-in folders for one entry of <c>plugin.path</c>: the entry itself if it holds assemblies, otherwise its subfolders. Subfolders whose
-    /// names start with a dot are skipped.
+    /// The plug-in folders for one entry of <c>plugin.path</c>: the entry itself if it holds assemblies, otherwise its
+    /// subfolders. Subfolders whose names start with a dot are skipped.
     /// </summary>
     public static IEnumerable<string> Below(string path)
     {
@@ -72,11 +72,15 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     /// <summary>A fingerprint that changes whenever the assemblies change.</summary>
     internal static string ComputeFingerprint(string path)
     {
-        var files = new DirectoryInfo(path).EnumerateFiles(AssemblyPattern).OrderBy(file => file.Name, StringComparer.Ordinal);
+        var files = new DirectoryInfo(path)
+            .EnumerateFiles(AssemblyPattern)
+            .OrderBy(file => file.Name, StringComparer.Ordinal);
         return string.Join('|', files.Select(file => $"{file.Name}:{file.Length}:{file.LastWriteTimeUtc.Ticks}"));
     }
 
-    /// <summary>The assemblies that are written against <c>Milena.Connect.Api</c>, with the version that each needs.</summary>
+    /// <summary>
+    /// The assemblies that are written against <c>Milena.Connect.Api</c>, with the version that each needs.
+    /// </summary>
     private static List<(string Path, Version ApiVersion)> FindPluginAssemblies(string path)
     {
         List<(string Path, Version ApiVersion)> assemblies = [];
@@ -110,11 +114,13 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
         return null;
     }
 
-    private static bool HasDepsFile(string assembly) => File.Exists(System.IO.Path.ChangeExtension(assembly, ".deps.json"));
+    private static bool HasDepsFile(string assembly) =>
+        File.Exists(System.IO.Path.ChangeExtension(assembly, ".deps.json"));
 
     private static bool HasAssemblies(string folder) => Directory.EnumerateFiles(folder, AssemblyPattern).Any();
 
-    private static void LoadAssembly(PluginLoadContext context, string file, List<Plugin> plugins, List<string> problems)
+    private static void LoadAssembly(
+        PluginLoadContext context, string file, List<Plugin> plugins, List<string> problems)
     {
         try
         {
@@ -128,7 +134,9 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     }
 
     /// <summary>Reads an assembly's references without loading it.</summary>
-    /// <returns>The version of <c>Milena.Connect.Api</c> that it was built with; null where it does not use it.</returns>
+    /// <returns>
+    /// The version of <c>Milena.Connect.Api</c> that it was built with; null where it does not use it.
+    /// </returns>
     private static Version? ReadApiVersion(string file)
     {
         try

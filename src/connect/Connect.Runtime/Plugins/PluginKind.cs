@@ -13,7 +13,9 @@ public enum PluginKind
     Transformation,
     Predicate,
 
-    /// <summary>A database for the JDBC connectors. Kafka has no such kind, so Connect's REST API does not show it.</summary>
+    /// <summary>
+    /// A database for the JDBC connectors. Kafka has no such kind, so Connect's REST API does not show it.
+    /// </summary>
     Database,
 }
 

@@ -6,21 +6,28 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Loads what one plug-in needs from its own folder, so that plug-ins may need different versions of the same package.</summary>
-/// <param name="main">The assembly that holds the plug-in. Its <c>.deps.json</c> file, if there is one, locates the other assemblies.</param>
-internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.GetFileName(Path.GetDirectoryName(main)))
+/// <summary>
+/// Loads what one plug-in needs from its own folder, so that plug-ins may need different versions of the same package.
+/// </summary>
+/// <param name="main">
+/// The assembly that holds the plug-in. Its <c>.deps.json</c> file, if there is one, locates the other assemblies.
+/// </param>
+internal sealed class PluginLoadContext(string main)
+    : AssemblyLoadContext(Path.GetFileName(Path.GetDirectoryName(main)))
 {
     /// <summary>Plug-in and worker exchange objects from these assemblies, so both must see the same types.</summary>
     private static readonly Assembly[] SharedAssemblies = [typeof(Connector).Assembly, typeof(ILogger).Assembly];
 
-    private static readonly string[] FrameworkPrefixes = ["System.", "Microsoft.Win32.", "Microsoft.Extensions.", "Microsoft.AspNetCore."];
+    private static readonly string[] FrameworkPrefixes =
+        ["System.", "Microsoft.Win32.", "Microsoft.Extensions.", "Microsoft.AspNetCore."];
     private static readonly Dictionary<string, string> FrameworkPaths = FindFrameworkPaths();
 
     private readonly string _folder = Path.GetDirectoryName(main)!;
     private readonly AssemblyDependencyResolver _resolver = new(main);
 
     /// <summary>The worker's assembly that replaces a plug-in's own copy; null if the assembly is not shared.</summary>
-    public static Assembly? FindShared(string? name) => Array.Find(SharedAssemblies, assembly => assembly.GetName().Name == name);
+    public static Assembly? FindShared(string? name) =>
+        Array.Find(SharedAssemblies, assembly => assembly.GetName().Name == name);
 
     protected override Assembly? Load(AssemblyName assemblyName)
     {
@@ -60,20 +67,24 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
     }
 
     /// <summary>
-    /// Packages for older frameworks bring assemblies that are now part of the framework. The newer one wins, as in every .NET program.
+    /// Packages for older frameworks bring assemblies that are now part of the framework. The newer one wins, as in
+    /// every .NET program.
     /// </summary>
     private static bool IsInFramework(string name, string pluginCopy) =>
         FindFrameworkVersion(name) is { } version && version >= AssemblyName.GetAssemblyName(pluginCopy).Version;
 
     private static Version? FindFrameworkVersion(string name) =>
-        FrameworkPaths.TryGetValue(name, out var path) ? AssemblyName.GetAssemblyName(path).Version : FindBundledVersion(name);
+        FrameworkPaths.TryGetValue(name, out var path)
+            ? AssemblyName.GetAssemblyName(path).Version
+            : FindBundledVersion(name);
 
     /// <summary>
     /// A single-file program has no framework folder, so framework assemblies are recognized by their names.
     /// </summary>
     private static Version? FindBundledVersion(string name)
     {
-        if (FrameworkPaths.Count > 0 || !Array.Exists(FrameworkPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
+        if (FrameworkPaths.Count > 0
+            || !Array.Exists(FrameworkPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
         {
             return null;
         }
@@ -90,7 +101,8 @@ internal sealed class PluginLoadContext(string main) : AssemblyLoadContext(Path.
 
     private static Dictionary<string, string> FindFrameworkPaths()
     {
-        var runtime = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(RuntimeEnvironment.GetRuntimeDirectory()))!;
+        var runtime =
+            Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(RuntimeEnvironment.GetRuntimeDirectory()))!;
         // The frameworks lie side by side: shared/Microsoft.NETCore.App/10.0.0, shared/Microsoft.AspNetCore.App/10.0.0.
         var frameworksRoot = Path.GetDirectoryName(runtime)!;
         var platformAssemblies = AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES") as string ?? "";

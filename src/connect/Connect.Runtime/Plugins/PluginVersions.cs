@@ -6,8 +6,8 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>The versions that a setting such as <c>connector.plugin.version</c> allows.</summary>
 /// <remarks>
-/// As in Kafka: <c>1.2</c> is exactly that version, <c>[1.2,2.0)</c> is a range with inclusive or exclusive ends, and <c>(,1.0],[1.2,)</c> is a list
-/// of ranges. An empty value or <c>latest</c> allows every version.
+/// As in Kafka: <c>1.2</c> is exactly that version, <c>[1.2,2.0)</c> is a range with inclusive or exclusive ends, and
+/// <c>(,1.0],[1.2,)</c> is a list of ranges. An empty value or <c>latest</c> allows every version.
 /// </remarks>
 internal sealed partial class PluginVersions
 {
@@ -55,13 +55,17 @@ internal sealed partial class PluginVersions
         return versions;
     }
 
-    public bool Allow(Plugin plugin) => Allow(plugin.Version) || (plugin.IsBuiltIn && ReleasedBuiltInVersions.Any(Allow));
+    public bool Allow(Plugin plugin) =>
+        Allow(plugin.Version) || (plugin.IsBuiltIn && ReleasedBuiltInVersions.Any(Allow));
 
-    /// <summary>The highest rank wins. A new version of the program must not displace an installed plug-in that has won before.</summary>
+    /// <summary>
+    /// The highest rank wins. A new version of the program must not displace an installed plug-in that has won before.
+    /// </summary>
     public static NuGetVersion RankOf(Plugin plugin) => Of(plugin.IsBuiltIn ? FirstBuiltInVersion : plugin.Version);
 
     /// <summary>Parses a version for comparisons. An invalid version sorts before all others.</summary>
-    public static NuGetVersion Of(string version) => NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, "0");
+    public static NuGetVersion Of(string version) =>
+        NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, "0");
 
     private bool Allow(string version) => _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(Of(version)));
 

@@ -10,13 +10,19 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Tries a connector's configuration without a cluster. Nothing is stored, and no records are acknowledged to the source.</summary>
+/// <summary>
+/// Tries a connector's configuration without a cluster. Nothing is stored, and no records are acknowledged to the
+/// source.
+/// </summary>
 public sealed class ConnectorPreview : IAsyncDisposable
 {
     private const string DefaultName = "preview";
 
-    /// <summary>Registry settings that a preview ignores. It keeps schemas in memory, whatever registry the configuration names.</summary>
-    private static readonly string[] IgnoredRegistrySettings = ["schema.registry.url", "auto.register.schemas", "use.latest.version"];
+    /// <summary>
+    /// Registry settings that a preview ignores. It keeps schemas in memory, whatever registry the configuration names.
+    /// </summary>
+    private static readonly string[] IgnoredRegistrySettings =
+        ["schema.registry.url", "auto.register.schemas", "use.latest.version"];
 
     private readonly WorkerDependencies _dependencies;
     private readonly Action<string> _report;
@@ -26,7 +32,9 @@ public sealed class ConnectorPreview : IAsyncDisposable
     private readonly Plugin _plugin;
     private readonly DropCounter _dropped = new(TimeProvider.System);
 
-    /// <param name="json">The body of a request that creates the connector, <c>{"name": …, "config": {…}}</c>, or only its settings.</param>
+    /// <param name="json">
+    /// The body of a request that creates the connector, <c>{"name": …, "config": {…}}</c>, or only its settings.
+    /// </param>
     /// <param name="tell">Receives notes about what the connector does, such as defaults that it has chosen.</param>
     /// <exception cref="ConfigException">The JSON cannot be read, or names an unknown connector.</exception>
     public ConnectorPreview(string json, PluginCatalog plugins, Action<string> tell, ILoggerFactory logs)
@@ -35,7 +43,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
     }
 
     /// <summary>
-    /// Tries a configuration as a worker would run it: with the worker's settings, and only with the secrets that it gives to connectors.
+    /// Tries a configuration as a worker would run it: with the worker's settings, and only with the secrets that it
+    /// gives to connectors.
     /// </summary>
     /// <inheritdoc cref="ConnectorPreview(string, PluginCatalog, Action{string}, ILoggerFactory)"/>
     internal ConnectorPreview(string json, WorkerDependencies worker, Action<string> tell)
@@ -66,12 +75,14 @@ public sealed class ConnectorPreview : IAsyncDisposable
             TimeProvider.System);
         (_name, _unresolvedSettings) = ParseConfiguration(json);
         _settings = _dependencies.Resolve(_unresolvedSettings);
-        _dependencies.Secrets.Set(new JobId(_name, null), new ConnectorSecrets(_unresolvedSettings, _dependencies).CreateRedactor());
+        _dependencies.Secrets.Set(
+            new JobId(_name, null), new ConnectorSecrets(_unresolvedSettings, _dependencies).CreateRedactor());
         _plugin = ConnectorSettings.GetConnectorPlugin(_name, _settings, plugins);
     }
 
     /// <summary>
-    /// Worker settings with all config providers enabled: the configuration, files and variables all belong to the user who runs the preview.
+    /// Worker settings with all config providers enabled: the configuration, files and variables all belong to the user
+    /// who runs the preview.
     /// </summary>
     private static Dictionary<string, string?> LocalWorkerSettings { get; } = new(new ConnectOptions().Settings)
     {
@@ -83,7 +94,9 @@ public sealed class ConnectorPreview : IAsyncDisposable
 
     public bool IsSource => _plugin.Kind == PluginKind.Source;
 
-    /// <summary>How many records the source, a transform or a converter has dropped. The notes name the last cause.</summary>
+    /// <summary>
+    /// How many records the source, a transform or a converter has dropped. The notes name the last cause.
+    /// </summary>
     public long DroppedRecords => _dropped.Total;
 
     /// <summary>A text, such as the message of the connector's error, without the connector's secrets.</summary>
@@ -114,7 +127,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
     {
         var (names, pattern) = RunnerSettings.ReadTopics(_settings);
         var maxTasks = ConnectorSettings.Common.Parse(_settings).GetInt(ConnectorSettings.MaxTasks);
-        using var converters = new RecordConverters(_dependencies.Plugins, _dependencies.Schemas, _settings, _dependencies.WorkerSettings);
+        using var converters =
+            new RecordConverters(_dependencies.Plugins, _dependencies.Schemas, _settings, _dependencies.WorkerSettings);
         var topics = string.Join(", ", names);
         if (pattern is not null)
         {
@@ -132,10 +146,13 @@ public sealed class ConnectorPreview : IAsyncDisposable
         yield return $"into {_plugin.ClassName} {_plugin.Version}, in {tasks}";
     }
 
-    /// <summary>Runs a source, with transforms and converters, until it has returned the given number of records.</summary>
+    /// <summary>
+    /// Runs a source, with transforms and converters, until it has returned the given number of records.
+    /// </summary>
     /// <param name="timeout">How long to wait for each record. After that the sequence ends.</param>
     /// <exception cref="Exception">Whatever the connector has thrown.</exception>
-    public async IAsyncEnumerable<PreviewRecord> ReadAsync(int count, TimeSpan timeout, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<PreviewRecord> ReadAsync(
+        int count, TimeSpan timeout, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         // A task continues only when its record was taken, so that the source is not read further than it is shown.
@@ -170,7 +187,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
         {
             await ending.CancelAsync();
             // Do not wait longer for a plug-in that does not stop: it ends with the program.
-            await running.WaitAsync(timeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await running.WaitAsync(timeout, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_dropped.Total > 0)
             {
                 _report(_dropped.Report().ToString());
@@ -185,7 +203,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
         try
         {
             using var document = JsonDocument.Parse(
-                json, new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
+                json,
+                new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
             var root = document.RootElement;
             var hasConfig = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("config", out _);
             var settings = ConnectRequests.ReadSettings(hasConfig ? root.GetProperty("config") : root);
@@ -236,7 +255,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
             await firstEnded;
 
             Task StartTask(IReadOnlyDictionary<string, string?> settings) => ServiceThreads.Run(
-                () => new PreviewTask(_plugin, _settings, settings, context, _dependencies).RunAsync(records, stopTasks.Token),
+                () => new PreviewTask(_plugin, _settings, settings, context, _dependencies)
+                    .RunAsync(records, stopTasks.Token),
                 CancellationToken.None);
         }
         catch (Exception e)
@@ -250,7 +270,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
         if (sentence is not null)
         {
             // A message about a place in a file begins with the file's name already.
-            var isNamed = sentence.StartsWith(subject, StringComparison.Ordinal) && sentence[subject.Length..] is [',' or ':' or ' ', ..];
+            var isNamed = sentence.StartsWith(subject, StringComparison.Ordinal)
+                && sentence[subject.Length..] is [',' or ':' or ' ', ..];
             _report(isNamed ? sentence : $"{subject}: {sentence}");
         }
     }
@@ -262,7 +283,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
             new((IReadOnlyDictionary<string, object?>?)null);
 
         public Task WriteAsync(
-            string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+            string connector,
+            IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
             CancellationToken cancellation) =>
             Task.CompletedTask;
 
@@ -270,7 +292,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
             Task.FromResult<IReadOnlyList<SourceOffset>>([]);
 
         public ValueTask<OffsetRecords> RecordsOfAsync(
-            string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+            string connector,
+            IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
             CancellationToken cancellation) =>
             throw new NotSupportedException("A preview stores no offsets.");
     }

@@ -7,7 +7,8 @@ internal sealed class NoCluster : ITransport
 {
     public bool RespondsInOrder => true;
 
-    public Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         Task.FromException<IBrokerConnection>(new IOException("A preview runs without a cluster."));
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

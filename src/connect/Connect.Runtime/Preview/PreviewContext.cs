@@ -5,8 +5,11 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The context of the plug-ins in a preview. It has no offsets, so every source starts from the beginning.</summary>
-internal sealed class PreviewContext(string name, WorkerDependencies parts, DropCounter dropped) : IConnectorContext, ISourceTaskContext, IDisposable
+/// <summary>
+/// The context of the plug-ins in a preview. It has no offsets, so every source starts from the beginning.
+/// </summary>
+internal sealed class PreviewContext(string name, WorkerDependencies parts, DropCounter dropped)
+    : IConnectorContext, ISourceTaskContext, IDisposable
 {
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _newTasks = new(0);
@@ -15,14 +18,16 @@ internal sealed class PreviewContext(string name, WorkerDependencies parts, Drop
 
     public bool IsPreview => true;
 
-    public ILogger Logger { get; } = parts.Secrets.CreateRedactingLogger(new JobId(name, null), parts.Logs.CreateLogger($"Milena.Connect.{name}"));
+    public ILogger Logger { get; } = parts.Secrets.CreateRedactingLogger(
+        new JobId(name, null), parts.Logs.CreateLogger($"Milena.Connect.{name}"));
 
     /// <summary>Faults when the connector reports a failure; never completes otherwise.</summary>
     public Task Failed => _failed.Task;
 
     public void Tell(string subject, string? sentence) => parts.Tell(name, null, subject, sentence);
 
-    public void ReportDropped(string position, string cause, long count = 1) => dropped.AddDropped(new DropCause(cause, Position: position), count);
+    public void ReportDropped(string position, string cause, long count = 1) =>
+        dropped.AddDropped(new DropCause(cause, Position: position), count);
 
     public void RequestNewTasks() => _newTasks.Release();
 

@@ -5,11 +5,19 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A record as it would be written to its topic. Binary data is shown as a consumer with the same converter would read it.</summary>
-public sealed record PreviewRecord(string Topic, string? Key, string? Value, IReadOnlyList<KeyValuePair<string, string?>> Headers)
+/// <summary>
+/// A record as it would be written to its topic. Binary data is shown as a consumer with the same converter would read
+/// it.
+/// </summary>
+public sealed record PreviewRecord(
+    string Topic, string? Key, string? Value, IReadOnlyList<KeyValuePair<string, string?>> Headers)
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly UTF8Encoding StrictUtf8 =
+        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly JsonWriterOptions WriterOptions = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     /// <summary>One line of JSON. Keys and values that are JSON themselves are embedded unquoted.</summary>
     public override string ToString()
@@ -43,12 +51,15 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         ConnectRecord record, RecordConverters converters, ProcessingContext place, CancellationToken cancellation)
     {
         place.Set(ErrorStage.HeaderConverter, converters.HeaderClass);
-        var headers = record.Headers.Select(header => KeyValuePair.Create(header.Name, converters.Header.Write(record.Topic, header))).ToList();
+        var headers = record.Headers.Select(
+            header => KeyValuePair.Create(header.Name, converters.Header.Write(record.Topic, header))).ToList();
         place.Set(ErrorStage.KeyConverter, converters.KeyClass);
-        var key = await converters.Key.WriteAsync(record.Topic, headers, new SchemaAndValue(record.KeySchema, record.Key), cancellation);
+        var key = await converters.Key.WriteAsync(
+            record.Topic, headers, new SchemaAndValue(record.KeySchema, record.Key), cancellation);
         var keyText = await FormatPayloadAsync(converters.Key, record.Topic, headers, key, cancellation);
         place.Set(ErrorStage.ValueConverter, converters.ValueClass);
-        var value = await converters.Value.WriteAsync(record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), cancellation);
+        var value = await converters.Value.WriteAsync(
+            record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), cancellation);
         var valueText = await FormatPayloadAsync(converters.Value, record.Topic, headers, value, cancellation);
         var headerTexts = headers.Select(header => KeyValuePair.Create(header.Key, FormatHeaderValue(header.Value)));
         return new PreviewRecord(record.Topic, keyText, valueText, [.. headerTexts]);
@@ -65,7 +76,11 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
     }
 
     private static async Task<string?> FormatPayloadAsync(
-        Converter converter, string topic, List<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
+        Converter converter,
+        string topic,
+        List<KeyValuePair<string, byte[]?>> headers,
+        byte[]? bytes,
+        CancellationToken cancellation)
     {
         if (bytes is null)
         {
@@ -78,7 +93,10 @@ public sealed record PreviewRecord(string Topic, string? Key, string? Value, IRe
         }
 
         using var json = new JsonConverter();
-        json.Start(json.Config.Parse(new Dictionary<string, string?> { ["schemas.enable"] = "false", ["decimal.format"] = "NUMERIC" }), isKey: false);
+        json.Start(
+            json.Config.Parse(
+                new Dictionary<string, string?> { ["schemas.enable"] = "false", ["decimal.format"] = "NUMERIC" }),
+            isKey: false);
         var value = await converter.ReadAsync(topic, headers, bytes, cancellation);
         var jsonBytes = await json.WriteAsync(topic, [], value, cancellation);
         return jsonBytes is null ? null : StrictUtf8.GetString(jsonBytes);

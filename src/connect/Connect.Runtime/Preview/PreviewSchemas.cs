@@ -10,12 +10,15 @@ internal sealed class PreviewSchemas : ISchemaRegistry
     private readonly Lock _lock = new();
     private readonly List<RegisteredSchema> _schemas = [];
 
-    public ValueTask<RegisteredSchema> GetAsync(int id, string? subject = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetAsync(
+        int id, string? subject = null, CancellationToken cancellation = default) =>
         GetLatestMatch(schema => schema.Id == id);
 
-    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) => GetLatestMatch(schema => schema.Guid == guid);
+    public ValueTask<RegisteredSchema> GetAsync(Guid guid, CancellationToken cancellation = default) =>
+        GetLatestMatch(schema => schema.Guid == guid);
 
-    public ValueTask<RegisteredSchema> GetVersionAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
+    public ValueTask<RegisteredSchema> GetVersionAsync(
+        string subject, int? version = null, CancellationToken cancellation = default) =>
         GetLatestMatch(schema => schema.Subject == subject && (version is null || schema.Version == version));
 
     public ValueTask<RegisteredSchema> FindAsync(
@@ -32,7 +35,8 @@ internal sealed class PreviewSchemas : ISchemaRegistry
             var registered = versions.Find(version => version.Schema.CanonicalText == parsed.CanonicalText);
             if (registered is null)
             {
-                registered = new RegisteredSchema(_schemas.Count + 1, Guid.NewGuid(), subject, versions.Count + 1, parsed);
+                registered = new RegisteredSchema(
+                    _schemas.Count + 1, Guid.NewGuid(), subject, versions.Count + 1, parsed);
                 _schemas.Add(registered);
             }
 

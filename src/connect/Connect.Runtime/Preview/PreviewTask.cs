@@ -7,7 +7,10 @@ namespace Milena.Connect.Runtime;
 /// <param name="connector">The settings of the connector.</param>
 /// <param name="own">The settings of this task, which override the connector's.</param>
 internal sealed class PreviewTask(
-    Plugin plugin, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> own, PreviewContext context,
+    Plugin plugin,
+    IReadOnlyDictionary<string, string?> connector,
+    IReadOnlyDictionary<string, string?> own,
+    PreviewContext context,
     WorkerDependencies parts)
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
@@ -44,13 +47,15 @@ internal sealed class PreviewTask(
                 catch (Exception e) when (!ending.IsCancellationRequested)
                 {
                     var failure = $"A record of {record.Topic} fails at the stage {processing.Stage}, in {processing.ClassName}: {e.Message}";
-                    if (!isTolerant || !ErrorClassifier.IsRecordError(new RecordFailure(processing.Stage, processing.ClassName, e)))
+                    if (!isTolerant
+                        || !ErrorClassifier.IsRecordError(new RecordFailure(processing.Stage, processing.ClassName, e)))
                     {
                         throw new ConnectException(failure, e);
                     }
 
                     context.Tell("passed over", failure);
-                    context.ReportDropped(SourceMap.ToCanonicalText(record.SourceOffset), $"{processing.Stage}: {e.Message}");
+                    context.ReportDropped(
+                        SourceMap.ToCanonicalText(record.SourceOffset), $"{processing.Stage}: {e.Message}");
                     continue;
                 }
 

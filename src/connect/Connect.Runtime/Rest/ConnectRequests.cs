@@ -5,10 +5,15 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>What all endpoints share: the worker, the connector named in the path, and settings parsed from JSON.</summary>
+/// <summary>
+/// What all endpoints share: the worker, the connector named in the path, and settings parsed from JSON.
+/// </summary>
 internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> worker)
 {
-    /// <summary>How long a request that shows connectors waits for the worker's topics while their states are unconfirmed anyway.</summary>
+    /// <summary>
+    /// How long a request that shows connectors waits for the worker's topics while their states are unconfirmed
+    /// anyway.
+    /// </summary>
     private static readonly TimeSpan UnconfirmedTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The worker, after it has read all changes that other workers made before this request.</summary>
@@ -47,7 +52,8 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
             {
                 await openWorker.Store.CatchUpAsync(timeout.Token);
             }
-            catch (OperationCanceledException) when (timeout.IsCancellationRequested && !cancellation.IsCancellationRequested)
+            catch (OperationCanceledException)
+                when (timeout.IsCancellationRequested && !cancellation.IsCancellationRequested)
             {
                 // The response has the last states that the worker has read, and says that they are unconfirmed.
             }
@@ -56,13 +62,17 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         }
         catch (ClientException e)
         {
-            throw new RejectedException(StatusCodes.Status500InternalServerError, $"The worker cannot read its topics: {e.Message}", e);
+            throw new RejectedException(
+                StatusCodes.Status500InternalServerError, $"The worker cannot read its topics: {e.Message}", e);
         }
     }
 
-    /// <param name="unknown">Creates the message that Kafka's worker gives on this path for an unknown connector.</param>
+    /// <param name="unknown">
+    /// Creates the message that Kafka's worker gives on this path for an unknown connector.
+    /// </param>
     /// <exception cref="RejectedException">There is no connector of the path's name.</exception>
-    public async Task<(Worker Worker, ConnectorConfig Connector)> GetConnectorAsync(HttpContext context, Func<string, string>? unknown = null)
+    public async Task<(Worker Worker, ConnectorConfig Connector)> GetConnectorAsync(
+        HttpContext context, Func<string, string>? unknown = null)
     {
         var openWorker = await GetWorkerAsync(context);
         var name = context.PathValue("connector")!;
@@ -89,14 +99,17 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         catch (TimeoutException e)
         {
             throw new RejectedException(
-                StatusCodes.Status503ServiceUnavailable, "The topics for connectors could not be created. The log of this worker has the reason.", e);
+                StatusCodes.Status503ServiceUnavailable,
+                "The topics for connectors could not be created. The log of this worker has the reason.",
+                e);
         }
     }
 
     public static RejectedException NotFound(string connector) =>
         new(StatusCodes.Status404NotFound, $"There is no connector '{connector}'. Create it, or check the name.");
 
-    public static RejectedException BadRequest(string reason, Exception? cause = null) => new(StatusCodes.Status400BadRequest, reason, cause);
+    public static RejectedException BadRequest(string reason, Exception? cause = null) =>
+        new(StatusCodes.Status400BadRequest, reason, cause);
 
     /// <summary>The body as JSON.</summary>
     /// <exception cref="RejectedException">The body is not a JSON object.</exception>
@@ -104,7 +117,8 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     {
         try
         {
-            using var document = await JsonDocument.ParseAsync(context.Request.Body, cancellationToken: context.RequestAborted);
+            using var document =
+                await JsonDocument.ParseAsync(context.Request.Body, cancellationToken: context.RequestAborted);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
                 throw BadRequest("The request's body must be a JSON object.");
@@ -140,7 +154,8 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         JsonValueKind.True => "true",
         JsonValueKind.False => "false",
         JsonValueKind.Number => setting.Value.GetRawText(),
-        _ => throw BadRequest($"The setting '{setting.Name}' must be a text, a number or a boolean. Lists are texts with commas in between."),
+        _ => throw BadRequest(
+            $"The setting '{setting.Name}' must be a text, a number or a boolean. Lists are texts with commas in between."),
     };
 
     public static bool ReadQueryFlag(HttpContext context, string name, bool otherwise = false)
@@ -153,7 +168,8 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
         return bool.TryParse(values, out var flag) && flag;
     }
 
-    public static Task RespondAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
+    public static Task RespondAsync(
+        HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
         context.WriteAsync(StateJson.WriteValue(write), status);
 
     /// <summary>A response without a body.</summary>

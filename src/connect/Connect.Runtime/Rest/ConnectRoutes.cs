@@ -9,7 +9,11 @@ namespace Milena.Connect.Runtime.Rest;
 internal static class ConnectRoutes
 {
     public static void Map(
-        IEndpointRouteBuilder routes, ConnectRequests requests, ConnectorEndpoints connectors, LogLevels levels, ConnectOptions options)
+        IEndpointRouteBuilder routes,
+        ConnectRequests requests,
+        ConnectorEndpoints connectors,
+        LogLevels levels,
+        ConnectOptions options)
     {
         var states = new StateEndpoints(requests);
         var offsets = new OffsetEndpoints(requests);
@@ -44,7 +48,8 @@ internal static class ConnectRoutes
         routes.MapGet("/connector-plugins", plugins.ListAsync);
         Map("GET", "/connector-plugins/{plugin}/config", plugins.DescribeAsync);
         Map("PUT", "/connector-plugins/{plugin}/config/validate", plugins.ValidateAsync);
-        Map("POST", "/connector-plugins/{plugin}/preview", new PreviewEndpoint(requests, options.PreviewTimeout).ShowAsync);
+        Map("POST", "/connector-plugins/{plugin}/preview", new PreviewEndpoint(requests, options.PreviewTimeout)
+            .ShowAsync);
 
         var packages = new PackageEndpoints(requests, options);
         routes.MapGet("/connector-packages", packages.ListAsync);

@@ -72,7 +72,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 if (expanded.Contains("status"))
                 {
                     json.WritePropertyName("status");
-                    StateEndpoints.WriteConnectorStatus(json, worker, connector, withRates: StateEndpoints.WantsRates(context));
+                    StateEndpoints.WriteConnectorStatus(
+                        json, worker, connector, withRates: StateEndpoints.WantsRates(context));
                 }
 
                 json.WriteEndObject();
@@ -114,14 +115,16 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     public async Task GetAsync(HttpContext context)
     {
         var (worker, connector) = await requests.GetConnectorAsync(context);
-        await ConnectRequests.RespondAsync(context, json => WriteInfo(json, worker, connector, new RedactedSettings(context, worker)));
+        await ConnectRequests.RespondAsync(
+            context, json => WriteInfo(json, worker, connector, new RedactedSettings(context, worker)));
     }
 
     public async Task GetConfigAsync(HttpContext context)
     {
         var (worker, connector) = await requests.GetConnectorAsync(context);
         await ConnectRequests.RespondAsync(
-            context, json => ConnectRequests.WriteSettings(json, new RedactedSettings(context, worker).Of(connector.Settings)));
+            context,
+            json => ConnectRequests.WriteSettings(json, new RedactedSettings(context, worker).Of(connector.Settings)));
     }
 
     public async Task PutConfigAsync(HttpContext context)
@@ -136,7 +139,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         var changes = ConnectRequests.ReadSettings(await ConnectRequests.ReadBodyAsync(context));
         await CreateOrUpdateAsync(context, old =>
         {
-            var merged = old?.Settings.ToDictionary() ?? throw ConnectRequests.NotFound(context.PathValue("connector")!);
+            var merged = old?.Settings.ToDictionary()
+                ?? throw ConnectRequests.NotFound(context.PathValue("connector")!);
             foreach (var (name, value) in changes)
             {
                 if (value is null)
@@ -166,7 +170,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 json.WritePropertyName("id");
                 WriteTaskId(json, connector.Name, index);
                 json.WritePropertyName("config");
-                ConnectRequests.WriteSettings(json, redactedSettings.Of(connector.Settings, BuildTaskSettings(worker, connector, index)));
+                ConnectRequests.WriteSettings(
+                    json, redactedSettings.Of(connector.Settings, BuildTaskSettings(worker, connector, index)));
                 json.WriteEndObject();
             }
 
@@ -174,12 +179,18 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         });
     }
 
-    /// <summary>Deletes a connector but keeps its offsets: a new connector with the same name continues from them.</summary>
+    /// <summary>
+    /// Deletes a connector but keeps its offsets: a new connector with the same name continues from them.
+    /// </summary>
     public async Task DeleteAsync(HttpContext context)
     {
         var (worker, connector) = await requests.GetConnectorAsync(context);
         await worker.Store.WriteConfigsAsync(
-            [ConfigReplay.CreateConnectorRecord(connector.Name, null), ConfigReplay.CreateTargetRecord(connector.Name, null)], context.RequestAborted);
+            [
+                ConfigReplay.CreateConnectorRecord(connector.Name, null),
+                ConfigReplay.CreateTargetRecord(connector.Name, null),
+            ],
+            context.RequestAborted);
         await StateEndpoints.ForgetTopicsAsync(worker, connector.Name, context.RequestAborted);
         await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
     }
@@ -196,18 +207,24 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             "RUNNING" => TargetState.Started,
             "PAUSED" => TargetState.Paused,
             "STOPPED" => TargetState.Stopped,
-            _ => throw ConnectRequests.BadRequest($"'{text}' is no initial state. There are RUNNING, PAUSED and STOPPED."),
+            _ => throw ConnectRequests.BadRequest(
+                $"'{text}' is no initial state. There are RUNNING, PAUSED and STOPPED."),
         };
     }
 
-    /// <summary>A task's settings with those that Kafka's worker adds. They are not stored, because tasks here do not need them.</summary>
+    /// <summary>
+    /// A task's settings with those that Kafka's worker adds. They are not stored, because tasks here do not need them.
+    /// </summary>
     private static Dictionary<string, string?> BuildTaskSettings(Worker worker, ConnectorConfig connector, int index)
     {
         var settings = connector.Tasks[index].ToDictionary();
-        if (connector.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name && worker.Plugins.FindConnector(name) is { } plugin)
+        if (connector.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name
+            && worker.Plugins.FindConnector(name) is { } plugin)
         {
             settings.TryAdd("task.class", JavaNames.TaskOf(plugin, name));
-            string[] topics = plugin.Kind == PluginKind.Sink ? [RunnerSettings.Topics, RunnerSettings.TopicPattern] : [];
+            string[] topics = plugin.Kind == PluginKind.Sink
+                ? [RunnerSettings.Topics, RunnerSettings.TopicPattern]
+                : [];
             foreach (var setting in topics.Where(connector.Settings.ContainsKey))
             {
                 settings.TryAdd(setting, connector.Settings[setting]);
@@ -218,7 +235,11 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     }
 
     private static void WriteInfo(
-        Utf8JsonWriter json, Worker worker, ConnectorConfig connector, RedactedSettings redactedSettings, params IReadOnlyList<ConfigProblem> warnings)
+        Utf8JsonWriter json,
+        Worker worker,
+        ConnectorConfig connector,
+        RedactedSettings redactedSettings,
+        params IReadOnlyList<ConfigProblem> warnings)
     {
         json.WriteStartObject();
         json.WriteString("name", connector.Name);
@@ -258,10 +279,13 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
         var status = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         return ConnectRequests.RespondAsync(
-            context, json => WriteInfo(json, worker, connector, new RedactedSettings(context, worker), warnings), status);
+            context,
+            json => WriteInfo(json, worker, connector, new RedactedSettings(context, worker), warnings),
+            status);
     }
 
-    private async Task CreateOrUpdateAsync(HttpContext context, Func<ConnectorConfig?, Dictionary<string, string?>> change)
+    private async Task CreateOrUpdateAsync(
+        HttpContext context, Func<ConnectorConfig?, Dictionary<string, string?>> change)
     {
         var name = context.PathValue("connector")!;
         var stored = await ValidateAndStoreAsync(name, change, initial: null, mayExist: true, context.RequestAborted);
@@ -271,7 +295,11 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     /// <param name="change">Gets the current connector, or null, and returns the new settings.</param>
     /// <param name="initial">The state of a new connector; null to start it at once.</param>
     private async Task<Stored> ValidateAndStoreAsync(
-        string name, Func<ConnectorConfig?, Dictionary<string, string?>> change, TargetState? initial, bool mayExist, CancellationToken cancellation)
+        string name,
+        Func<ConnectorConfig?, Dictionary<string, string?>> change,
+        TargetState? initial,
+        bool mayExist,
+        CancellationToken cancellation)
     {
         while (true)
         {
@@ -291,7 +319,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             }
 
             settings[ConnectorSettings.Name] = name;
-            // Validate outside the lock: a connector may call a server that does not respond, and changes to other connectors must not wait for that.
+            // Validate outside the lock: a connector may call a server that does not respond, and changes to other
+            // connectors must not wait for that.
             IReadOnlyList<ConfigProblem> warnings = [];
             if (!MirroredConnectors.ChangesOnlyMark(old, settings))
             {
@@ -308,7 +337,12 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
 
     /// <returns>Null where another request has changed the connector meanwhile.</returns>
     private async Task<ConnectorConfig?> TryWriteConfigAsync(
-        Worker worker, string name, Dictionary<string, string?> settings, TargetState? initial, ConnectorConfig? old, CancellationToken cancellation)
+        Worker worker,
+        string name,
+        Dictionary<string, string?> settings,
+        TargetState? initial,
+        ConnectorConfig? old,
+        CancellationToken cancellation)
     {
         await _writeLock.WaitAsync(cancellation);
         try
@@ -322,7 +356,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             List<KeyValuePair<string, byte[]?>> records = [ConfigReplay.CreateConnectorRecord(name, settings)];
             if (old is null)
             {
-                // Write the target state before the settings, so that a connector that is created as stopped runs no task.
+                // Write the target state before the settings, so that a connector that is created as stopped runs no
+                // task.
                 records.Insert(0, ConfigReplay.CreateTargetRecord(name, initial ?? TargetState.Started));
             }
 
@@ -331,9 +366,14 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             var isCreationAtKnownOffset = old is null && offset >= 0;
             if (isCreationAtKnownOffset && written.AsCreated is { } first && first.Version != offset)
             {
-                // Another worker has created the connector at the same time and confirmed that to its user. Restore its configuration.
+                // Another worker has created the connector at the same time and confirmed that to its user. Restore its
+                // configuration.
                 await worker.Store.WriteConfigsAsync(
-                    [ConfigReplay.CreateTargetRecord(name, first.Target), ConfigReplay.CreateConnectorRecord(name, first.Settings)], cancellation);
+                    [
+                        ConfigReplay.CreateTargetRecord(name, first.Target),
+                        ConfigReplay.CreateConnectorRecord(name, first.Settings),
+                    ],
+                    cancellation);
                 return null;
             }
 
@@ -346,5 +386,6 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     }
 
     /// <summary>A connector as a request has left it.</summary>
-    public sealed record Stored(Worker Worker, ConnectorConfig Connector, bool IsNew, IReadOnlyList<ConfigProblem> Warnings);
+    public sealed record Stored(
+        Worker Worker, ConnectorConfig Connector, bool IsNew, IReadOnlyList<ConfigProblem> Warnings);
 }

@@ -23,13 +23,14 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
     public Task GetAsync(HttpContext context)
     {
         var logger = context.PathValue("logger")!;
-        var level = levels.FindLoggerLevel(logger) ?? throw new RejectedException(StatusCodes.Status404NotFound, $"Logger {logger} not found.");
+        var level = levels.FindLoggerLevel(logger)
+            ?? throw new RejectedException(StatusCodes.Status404NotFound, $"Logger {logger} not found.");
         return ConnectRequests.RespondAsync(context, json => WriteLevel(json, level));
     }
 
     /// <summary>
-    /// Sets a level; with <c>scope=cluster</c> on all workers. That response has no body, because this worker does not know the loggers of the
-    /// others.
+    /// Sets a level; with <c>scope=cluster</c> on all workers. That response has no body, because this worker does not
+    /// know the loggers of the others.
     /// </summary>
     public async Task SetAsync(HttpContext context)
     {
@@ -41,12 +42,14 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
         }
 
         var name = levelJson.GetString();
-        var level = LogLevels.Find(name) ?? throw new RejectedException(StatusCodes.Status404NotFound, $"invalid log level '{name}'.");
+        var level = LogLevels.Find(name)
+            ?? throw new RejectedException(StatusCodes.Status404NotFound, $"invalid log level '{name}'.");
         if (string.Equals(context.Request.Query["scope"], "cluster", StringComparison.OrdinalIgnoreCase))
         {
             var worker = await requests.GetWorkerAsync(context);
             await ConnectRequests.CreateTopicsAsync(worker, context.RequestAborted);
-            await worker.Store.WriteConfigsAsync([ConfigReplay.CreateLogLevelRecord(logger, level)], context.RequestAborted);
+            await worker.Store.WriteConfigsAsync(
+                [ConfigReplay.CreateLogLevelRecord(logger, level)], context.RequestAborted);
             await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
             return;
         }

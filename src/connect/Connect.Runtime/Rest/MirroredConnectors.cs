@@ -3,15 +3,21 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>Keeps a connector that a mirror has copied from running on both clusters, and the mirror from changing one that runs here.</summary>
-/// <remarks>The mirror marks its copy with a setting, whose value begins with <c>ready:</c> once the original has stopped.</remarks>
+/// <summary>
+/// Keeps a connector that a mirror has copied from running on both clusters, and the mirror from changing one that runs
+/// here.
+/// </summary>
+/// <remarks>
+/// The mirror marks its copy with a setting, whose value begins with <c>ready:</c> once the original has stopped.
+/// </remarks>
 internal static class MirroredConnectors
 {
     public const string Token = "milena.mirror.token";
 
     /// <summary>Makes a copy this cluster's own, before it is started or a user changes its offsets.</summary>
     /// <exception cref="RejectedException">The mirror has not released it.</exception>
-    public static async Task TakeOwnershipAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    public static async Task TakeOwnershipAsync(
+        Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
         if (connector.Settings.GetValueOrDefault(Token) is not { } token)
         {
@@ -26,10 +32,13 @@ internal static class MirroredConnectors
                     + $"If the source is gone, take it as it is: milena connect apply {connector.Name} --unset {Token}");
         }
 
-        await worker.Store.WriteConfigsAsync([ConfigReplay.CreateConnectorRecord(connector.Name, connector.Settings.Remove(Token))], cancellation);
+        await worker.Store.WriteConfigsAsync(
+            [ConfigReplay.CreateConnectorRecord(connector.Name, connector.Settings.Remove(Token))], cancellation);
     }
 
-    /// <summary>Checks who owns a connector before its offsets change. A mirror's request has <c>mirror=true</c>.</summary>
+    /// <summary>
+    /// Checks who owns a connector before its offsets change. A mirror's request has <c>mirror=true</c>.
+    /// </summary>
     /// <exception cref="RejectedException">
     /// A mirror asks for one of this cluster's connectors, or a user for a copy that the mirror has not released.
     /// </exception>
@@ -49,8 +58,12 @@ internal static class MirroredConnectors
     }
 
     /// <summary>Checks who owns a connector before its settings change.</summary>
-    /// <returns>Whether only the mirror's token changes. Validation, which may call a server, can then be skipped.</returns>
-    /// <exception cref="RejectedException">The change would give one of this cluster's connectors to a mirror.</exception>
+    /// <returns>
+    /// Whether only the mirror's token changes. Validation, which may call a server, can then be skipped.
+    /// </returns>
+    /// <exception cref="RejectedException">
+    /// The change would give one of this cluster's connectors to a mirror.
+    /// </exception>
     public static bool ChangesOnlyMark(ConnectorConfig? old, IReadOnlyDictionary<string, string?> settings)
     {
         if (old is null)

@@ -9,7 +9,8 @@ using Milena.Model;
 namespace Milena.Connect.Runtime.Rest;
 
 /// <summary>
-/// Shows and changes the offsets of connectors. A source's offsets are in the offsets topic; a sink's are those of its consumer group.
+/// Shows and changes the offsets of connectors. A source's offsets are in the offsets topic; a sink's are those of its
+/// consumer group.
 /// </summary>
 internal sealed class OffsetEndpoints(ConnectRequests requests)
 {
@@ -18,8 +19,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private const string Offset = "kafka_offset";
 
     /// <summary>
-    /// The prefix of keys that connectors add to offsets in Kafka's form. They are not shown, because they would not match a
-    /// position that a user sets.
+    /// The prefix of keys that connectors add to offsets in Kafka's form. They are not shown, because they would not
+    /// match a position that a user sets.
     /// </summary>
     private const string HiddenKeyPrefix = "milena_";
 
@@ -48,7 +49,10 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
                 json.WritePropertyName("partition");
                 SourceMap.Write(json, partition);
                 json.WritePropertyName("offset");
-                SourceMap.Write(json, offset.Where(part => !part.Key.StartsWith(HiddenKeyPrefix, StringComparison.Ordinal)).ToDictionary());
+                SourceMap.Write(
+                    json,
+                    offset.Where(part => !part.Key.StartsWith(HiddenKeyPrefix, StringComparison.Ordinal))
+                        .ToDictionary());
                 json.WriteEndObject();
             }
 
@@ -116,7 +120,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
         var committed = await ListCommittedOffsetsAsync(worker, connector, cancellation);
         return committed.Select(
-            pair => new OffsetEntry(ToPartitionMap(pair.Key), new Dictionary<string, object?> { [Offset] = pair.Value.Offset }));
+            pair => new OffsetEntry(
+                ToPartitionMap(pair.Key), new Dictionary<string, object?> { [Offset] = pair.Value.Offset }));
     }
 
     private static async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> ListCommittedOffsetsAsync(
@@ -135,17 +140,23 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         }
     }
 
-    /// <summary>Waits until the tasks have stopped. A task that is still stopping stores its own offsets, which would overwrite the user's.</summary>
-    private static async Task WaitForTasksAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    /// <summary>
+    /// Waits until the tasks have stopped. A task that is still stopping stores its own offsets, which would overwrite
+    /// the user's.
+    /// </summary>
+    private static async Task WaitForTasksAsync(
+        Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
         if (!await TryWaitForTasksAsync(worker, connector, TaskStopTimeout, cancellation))
         {
-            throw new RejectedException(StatusCodes.Status409Conflict, $"The tasks of {connector.Name} have not ended yet. Try again later.");
+            throw new RejectedException(
+                StatusCodes.Status409Conflict, $"The tasks of {connector.Name} have not ended yet. Try again later.");
         }
     }
 
     /// <returns>False if the connector still has tasks after the limit, or has been resumed with them.</returns>
-    private static async Task<bool> TryWaitForTasksAsync(Worker worker, ConnectorConfig connector, TimeSpan limit, CancellationToken cancellation)
+    private static async Task<bool> TryWaitForTasksAsync(
+        Worker worker, ConnectorConfig connector, TimeSpan limit, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(limit);
@@ -155,7 +166,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         var change = store.NextStatusChange();
         while (store.Statuses.ListTasks(connector.Name).Any())
         {
-            if (timeout.IsCancellationRequested || store.Connectors.GetValueOrDefault(connector.Name)?.Target != TargetState.Stopped)
+            if (timeout.IsCancellationRequested
+                || store.Connectors.GetValueOrDefault(connector.Name)?.Target != TargetState.Stopped)
             {
                 return false;
             }
@@ -169,9 +181,12 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
     private static List<OffsetChange> ReadChanges(JsonElement body)
     {
-        if (!body.TryGetProperty("offsets", out var offsets) || offsets.ValueKind != JsonValueKind.Array || offsets.GetArrayLength() == 0)
+        if (!body.TryGetProperty("offsets", out var offsets)
+            || offsets.ValueKind != JsonValueKind.Array
+            || offsets.GetArrayLength() == 0)
         {
-            throw ConnectRequests.BadRequest("The request has no offsets to change. List them in 'offsets', each with 'partition' and 'offset'.");
+            throw ConnectRequests.BadRequest(
+                "The request has no offsets to change. List them in 'offsets', each with 'partition' and 'offset'.");
         }
 
         try
@@ -186,7 +201,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
     private static OffsetChange ReadChange(JsonElement entry)
     {
-        if (!entry.TryGetProperty("partition", out var partitionJson) || SourceMap.Read(partitionJson) is not { } partition)
+        if (!entry.TryGetProperty("partition", out var partitionJson)
+            || SourceMap.Read(partitionJson) is not { } partition)
         {
             throw new FormatException("An entry of 'offsets' has no 'partition'.");
         }
@@ -209,10 +225,15 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             throw ConnectRequests.BadRequest(e.Message, e);
         }
 
-        await WriteSourceOffsetsAsync(worker, connector, [.. changes.Select(change => KeyValuePair.Create(change.Partition, change.Offset))], cancellation);
+        await WriteSourceOffsetsAsync(
+            worker,
+            connector,
+            [.. changes.Select(change => KeyValuePair.Create(change.Partition, change.Offset))],
+            cancellation);
     }
 
-    private static async Task<IReadOnlyList<SourceOffset>> ListSourceOffsetsAsync(Worker worker, ConnectorConfig connector, CancellationToken cancellation)
+    private static async Task<IReadOnlyList<SourceOffset>> ListSourceOffsetsAsync(
+        Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
         await using var offsets = new ConnectorOffsets(worker.Parts, worker.Parts.Resolve(connector.Settings));
         return await offsets.ListAsync(connector.Name, cancellation);
@@ -242,7 +263,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         var partitionsToReset = new List<TopicPartition>();
         foreach (var (partition, offset) in changes)
         {
-            if (partition.GetValueOrDefault(Topic) is not string topic || partition.GetValueOrDefault(Partition) is not { } index)
+            if (partition.GetValueOrDefault(Topic) is not string topic
+                || partition.GetValueOrDefault(Partition) is not { } index)
             {
                 throw ConnectRequests.BadRequest($"A sink's 'partition' needs both '{Topic}' and '{Partition}'.");
             }
@@ -255,7 +277,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             else
             {
                 var value = offset.GetValueOrDefault(Offset)
-                    ?? throw ConnectRequests.BadRequest($"A sink's 'offset' needs '{Offset}'. To delete the offset, give null.");
+                    ?? throw ConnectRequests.BadRequest(
+                        $"A sink's 'offset' needs '{Offset}'. To delete the offset, give null.");
                 offsets[topicPartition] = new CommittedOffset(ParseNumber(value, long.MaxValue, "offset"));
             }
         }
@@ -281,12 +304,15 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
-            throw ConnectRequests.BadRequest($"An offset is for a topic or partition that does not exist: {e.Message}", e);
+            throw ConnectRequests.BadRequest(
+                $"An offset is for a topic or partition that does not exist: {e.Message}", e);
         }
         catch (ClientException e)
         {
             throw new RejectedException(
-                StatusCodes.Status500InternalServerError, $"The consumer group of {connector.Name} did not take the offsets: {e.Message}", e);
+                StatusCodes.Status500InternalServerError,
+                $"The consumer group of {connector.Name} did not take the offsets: {e.Message}",
+                e);
         }
     }
 
@@ -303,7 +329,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         return number;
     }
 
-    private static async Task RespondWithMessageAsync(HttpContext context, Worker worker, ConnectorConfig connector, string action)
+    private static async Task RespondWithMessageAsync(
+        HttpContext context, Worker worker, ConnectorConfig connector, string action)
     {
         await using var sink = CreateSinkOrNull(worker, connector);
         var message = $"The connector's offsets have been {action}.";
@@ -328,7 +355,8 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             return null;
         }
 
-        return ConnectorSettings.GetConnectorPlugin(connector.Name, connector.Settings, worker.Plugins).Create<SinkConnector>();
+        return ConnectorSettings.GetConnectorPlugin(connector.Name, connector.Settings, worker.Plugins)
+            .Create<SinkConnector>();
     }
 
     private readonly record struct OffsetEntry(

@@ -56,7 +56,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             }
 
             json.WriteEndArray();
-            ConnectRequests.WriteTexts(json, "problems", listing.Problems.Append(worker.Packages?.Problem).OfType<string>());
+            ConnectRequests.WriteTexts(
+                json, "problems", listing.Problems.Append(worker.Packages?.Problem).OfType<string>());
             if (options.Hub is { } hub)
             {
                 json.WriteStartObject("hub");
@@ -75,8 +76,10 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     {
         var user = RequireInstaller(context);
         var worker = await requests.GetWorkerAsync(context);
-        var package = await worker.PackageChanges!.InstallAsync(context.PathValue("package")!, ReadVersionParameter(context), user);
-        await ConnectRequests.RespondAsync(context, json => WriteSharedPackage(json, worker, package, worker.Packages!.List));
+        var package = await worker.PackageChanges!.InstallAsync(
+            context.PathValue("package")!, ReadVersionParameter(context), user);
+        await ConnectRequests.RespondAsync(
+            context, json => WriteSharedPackage(json, worker, package, worker.Packages!.List));
     }
 
     public async Task RemoveAsync(HttpContext context)
@@ -84,7 +87,10 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         var user = RequireInstaller(context);
         var worker = await requests.GetWorkerAsync(context);
         var removed = await worker.PackageChanges!.RemoveAsync(
-            context.PathValue("package")!, ReadVersionParameter(context), user, packages => RequireUnused(worker, packages));
+            context.PathValue("package")!,
+            ReadVersionParameter(context),
+            user,
+            packages => RequireUnused(worker, packages));
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
@@ -94,7 +100,9 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         });
     }
 
-    /// <summary>Whether a connector with these settings cannot start without the plug-ins that are being removed.</summary>
+    /// <summary>
+    /// Whether a connector with these settings cannot start without the plug-ins that are being removed.
+    /// </summary>
     internal static bool Needs(IReadOnlyDictionary<string, string?> settings, List<Plugin> going, List<Plugin> staying)
     {
         foreach (var (setting, value) in settings)
@@ -133,7 +141,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         try
         {
             return plugin.Kind == PluginKind.Database
-                && plugin.Create<DatabaseDialect>().Schemes.Any(scheme => url.StartsWith($"jdbc:{scheme}:", StringComparison.OrdinalIgnoreCase));
+                && plugin.Create<DatabaseDialect>().Schemes.Any(
+                    scheme => url.StartsWith($"jdbc:{scheme}:", StringComparison.OrdinalIgnoreCase));
         }
         catch (ConfigException)
         {
@@ -144,7 +153,9 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
 
     private static Principal GetUser(HttpContext context) => context.Caller()?.Principal ?? Principal.Anonymous;
 
-    /// <summary>An empty version is refused, so that a script with an unset variable does not remove all versions.</summary>
+    /// <summary>
+    /// An empty version is refused, so that a script with an unset variable does not remove all versions.
+    /// </summary>
     private static string? ReadVersionParameter(HttpContext context) => context.Request.Query["version"] switch
     {
         [] => null,
@@ -152,11 +163,14 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         _ => throw ConnectRequests.BadRequest("The parameter version takes one version, such as 1.2.0."),
     };
 
-    /// <summary>No access rule grants this right, because users with Alter on the cluster can write rules for themselves.</summary>
+    /// <summary>
+    /// No access rule grants this right, because users with Alter on the cluster can write rules for themselves.
+    /// </summary>
     private Principal RequireInstaller(HttpContext context)
     {
         var hub = options.Hub ?? throw new RejectedException(
-            StatusCodes.Status409Conflict, "This worker shares no plug-ins with its cluster: its node has no milena.connect.hub.secret.key.");
+            StatusCodes.Status409Conflict,
+            "This worker shares no plug-ins with its cluster: its node has no milena.connect.hub.secret.key.");
         var user = GetUser(context);
         if (hub.Installers.Contains(user))
         {
@@ -166,27 +180,36 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         if (context.Caller() is { Audit: { } audit } caller)
         {
             audit.Add(
-                new AuditEvent.Decision(audit.Now, caller.Request.Method, user, caller.Host, Operation.Alter, Resource.Cluster, false)
+                new AuditEvent.Decision(
+                    audit.Now, caller.Request.Method, user, caller.Host, Operation.Alter, Resource.Cluster, false)
                 {
                     Path = caller.Request.Path,
                 });
         }
 
-        throw new RejectedException(HttpAccess.Forbidden, $"{user} may not install or remove plug-ins: it is not in milena.connect.hub.installers.");
+        throw new RejectedException(
+            HttpAccess.Forbidden,
+            $"{user} may not install or remove plug-ins: it is not in milena.connect.hub.installers.");
     }
 
-    /// <summary>Refuses if a connector needs a class or a database that only these packages have in a version that it allows.</summary>
+    /// <summary>
+    /// Refuses if a connector needs a class or a database that only these packages have in a version that it allows.
+    /// </summary>
     private static void RequireUnused(Worker worker, List<SharedPackage> packages)
     {
         var paths = packages.ConvertAll(worker.Packages!.Folder.PathOf);
-        var removedPlugins = worker.Plugins.Folders.Where(folder => paths.Contains(folder.Path)).SelectMany(folder => folder.Plugins).ToList();
+        var removedPlugins = worker.Plugins.Folders.Where(folder => paths.Contains(folder.Path))
+            .SelectMany(folder => folder.Plugins)
+            .ToList();
         var remainingPlugins = worker.Plugins.All.Except(removedPlugins).ToList();
-        var dependentConnectors = worker.Store.Connectors.Values.Where(connector => Needs(connector.Settings, removedPlugins, remainingPlugins))
+        var dependentConnectors = worker.Store.Connectors.Values.Where(
+            connector => Needs(connector.Settings, removedPlugins, remainingPlugins))
             .Select(connector => connector.Name).ToList();
         if (dependentConnectors.Count > 0)
         {
             throw new RejectedException(
-                StatusCodes.Status409Conflict, $"{packages[0].Id} is in use. Delete or change these connectors first: {string.Join(", ", dependentConnectors)}");
+                StatusCodes.Status409Conflict,
+                $"{packages[0].Id} is in use. Delete or change these connectors first: {string.Join(", ", dependentConnectors)}");
         }
     }
 
@@ -195,7 +218,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     {
         ConnectorSettings.Class => "connector.plugin.version",
         "key.converter" or "value.converter" or "header.converter" => $"{setting}.plugin.version",
-        _ when setting.Split('.') is ["transforms" or "predicates", _, .., "type"] => $"{setting[..^"type".Length]}plugin.version",
+        _ when setting.Split('.') is ["transforms" or "predicates", _, .., "type"] =>
+            $"{setting[..^"type".Length]}plugin.version",
         _ => null,
     };
 
@@ -203,7 +227,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     {
         try
         {
-            return plugins.Exists(plugin => plugin.Names.Contains(name) && PluginVersions.Parse(versions).Allow(plugin));
+            return plugins.Exists(
+                plugin => plugin.Names.Contains(name) && PluginVersions.Parse(versions).Allow(plugin));
         }
         catch (ConfigException)
         {
@@ -214,7 +239,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
 
     private static void WriteSharedPackage(Utf8JsonWriter json, Worker worker, SharedPackage shared, PackageList list)
     {
-        var package = new ConnectorPackage(shared.Id, shared.Version, shared.Description, shared.Kinds, PackageState.Installed)
+        var package = new ConnectorPackage(
+            shared.Id, shared.Version, shared.Description, shared.Kinds, PackageState.Installed)
         {
             IsOfMilena = shared.IsOfMilena,
             Authors = shared.Authors,
@@ -224,14 +250,16 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         WritePackage(json, package, () =>
         {
             var path = worker.Packages!.Folder.PathOf(shared);
-            WriteClasses(json, worker.Plugins.Folders.Where(folder => folder.Path == path).SelectMany(folder => folder.Plugins));
+            WriteClasses(
+                json, worker.Plugins.Folders.Where(folder => folder.Path == path).SelectMany(folder => folder.Plugins));
             json.WriteString("installed_by", shared.InstalledBy);
             json.WriteNumber("installed_at", shared.InstalledAtMs);
             json.WriteStartArray("nodes");
             // A node that is still applying the last change is shown with its previous report. A node that has missed
             // two changes is assumed to be gone.
             var reports = worker.Packages.Log?.Reports.Values ?? [];
-            foreach (var report in reports.Where(report => report.List >= list.Previous && report.Problems.ContainsKey(shared.FolderName)))
+            foreach (var report in reports.Where(
+                report => report.List >= list.Previous && report.Problems.ContainsKey(shared.FolderName)))
             {
                 json.WriteStartObject();
                 json.WriteNumber("id", report.Node);

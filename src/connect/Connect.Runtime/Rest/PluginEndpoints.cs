@@ -75,7 +75,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         if (settings.GetValueOrDefault(ConnectorSettings.Class) is { } className
             && worker.Plugins.FindConnector(className)?.ClassName != worker.Plugins.FindConnector(name)?.ClassName)
         {
-            throw ConnectRequests.BadRequest($"connector.class is {className}, and the URL names {name}. Use the same class in both.");
+            throw ConnectRequests.BadRequest(
+                $"connector.class is {className}, and the URL names {name}. Use the same class in both.");
         }
 
         settings.TryAdd(ConnectorSettings.Class, name);
@@ -85,7 +86,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
             json.WriteStartObject();
             json.WriteString("name", settings[ConnectorSettings.Class]);
             json.WriteNumber("error_count", results.Sum(result => result.Errors.Count));
-            ConnectRequests.WriteTexts(json, "groups", results.Select(result => result.Key.Group).OfType<string>().Distinct());
+            ConnectRequests.WriteTexts(
+                json, "groups", results.Select(result => result.Key.Group).OfType<string>().Distinct());
             json.WriteStartArray("configs");
             var countsByGroup = new Dictionary<string, int>();
             foreach (var result in results)
@@ -105,7 +107,8 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
 
     private static bool IsConnector(Plugin plugin) => plugin.Kind is PluginKind.Source or PluginKind.Sink;
 
-    private static (Plugin Plugin, ConfigDefinition Config) GetPluginConfig(PluginCatalog plugins, string name, string? version)
+    private static (Plugin Plugin, ConfigDefinition Config) GetPluginConfig(
+        PluginCatalog plugins, string name, string? version)
     {
         try
         {

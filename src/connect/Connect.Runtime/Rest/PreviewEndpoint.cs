@@ -7,8 +7,12 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>Runs a source until it has returned some records, which are shown and not sent. Kafka's worker has no such path.</summary>
-/// <param name="recordTimeout">How long to wait for each record. All records together may take three times as long.</param>
+/// <summary>
+/// Runs a source until it has returned some records, which are shown and not sent. Kafka's worker has no such path.
+/// </summary>
+/// <param name="recordTimeout">
+/// How long to wait for each record. All records together may take three times as long.
+/// </param>
 internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordTimeout)
 {
     private const int DefaultCount = 10;
@@ -27,7 +31,8 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
         var records = new List<PreviewRecord>();
         try
         {
-            await using var preview = new ConnectorPreview(JsonSerializer.Serialize(settings), worker.Parts, notes.Enqueue);
+            await using var preview =
+                new ConnectorPreview(JsonSerializer.Serialize(settings), worker.Parts, notes.Enqueue);
             if (await preview.FindProblemsAsync(context.RequestAborted) is { Count: > 0 } problems)
             {
                 throw ConnectRequests.BadRequest(string.Join('\n', problems));
@@ -63,16 +68,22 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
             return DefaultCount;
         }
 
-        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count is < 1 or > MaxCount)
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            || count is < 1 or > MaxCount)
         {
-            throw ConnectRequests.BadRequest($"'{text}' is no value for count: it takes a whole number from 1 to {MaxCount}.");
+            throw ConnectRequests.BadRequest(
+                $"'{text}' is no value for count: it takes a whole number from 1 to {MaxCount}.");
         }
 
         return count;
     }
 
     private async Task CollectRecordsAsync(
-        ConnectorPreview preview, int count, List<PreviewRecord> records, ConcurrentQueue<string> notes, CancellationToken aborted)
+        ConnectorPreview preview,
+        int count,
+        List<PreviewRecord> records,
+        ConcurrentQueue<string> notes,
+        CancellationToken aborted)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         timeout.CancelAfter(_totalTimeout);

@@ -5,8 +5,12 @@ using Milena.Security;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>The settings of connectors as a client sees them. Secrets are shown only to a client that may also change them.</summary>
-/// <remarks>Mirrors, <c>milena apply</c> and Kafka's tools copy and compare settings, so such a client needs the real ones.</remarks>
+/// <summary>
+/// The settings of connectors as a client sees them. Secrets are shown only to a client that may also change them.
+/// </summary>
+/// <remarks>
+/// Mirrors, <c>milena apply</c> and Kafka's tools copy and compare settings, so such a client needs the real ones.
+/// </remarks>
 internal sealed class RedactedSettings(HttpContext context, Worker worker)
 {
     private readonly bool _showsSecrets = context.Caller()?.WouldAllow(Operation.Alter, Resource.Cluster) ?? true;
@@ -33,14 +37,16 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
 
             if (takesSecret || !AcceptsLiteralPlaceholder(name))
             {
-                throw ConnectRequests.BadRequest($"{name} is '{placeholder}', which is only shown in place of a secret. Give the real value.");
+                throw ConnectRequests.BadRequest(
+                    $"{name} is '{placeholder}', which is only shown in place of a secret. Give the real value.");
             }
         }
     }
 
     /// <param name="connector">The connector's settings.</param>
     /// <param name="task">The settings of one of its tasks, to show these instead.</param>
-    public IReadOnlyDictionary<string, string?> Of(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?>? task = null)
+    public IReadOnlyDictionary<string, string?> Of(
+        IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?>? task = null)
     {
         var settings = task ?? connector;
         if (_showsSecrets)
@@ -49,7 +55,9 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
         }
 
         var secrets = new ConnectorSecrets(connector, worker.Parts);
-        var secretValues = connector.Where(setting => secrets.IsSecret(setting.Key, setting.Value)).Select(setting => setting.Value).ToHashSet();
+        var secretValues = connector.Where(setting => secrets.IsSecret(setting.Key, setting.Value))
+            .Select(setting => setting.Value)
+            .ToHashSet();
         return settings.ToDictionary(setting => setting.Key, setting => RedactValue(setting.Key, setting.Value));
 
         string? RedactValue(string name, string? value)
@@ -60,7 +68,10 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
         }
     }
 
-    /// <summary>Whether a setting may mean a placeholder as text for records, as the replacement of MaskField does.</summary>
+    /// <summary>
+    /// Whether a setting may mean a placeholder as text for records, as the replacement of MaskField does.
+    /// </summary>
     private static bool AcceptsLiteralPlaceholder(string name) =>
-        name.StartsWith("transforms.", StringComparison.Ordinal) || name.EndsWith(".placeholder", StringComparison.Ordinal);
+        name.StartsWith("transforms.", StringComparison.Ordinal)
+        || name.EndsWith(".placeholder", StringComparison.Ordinal);
 }

@@ -11,16 +11,20 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     {
         var (worker, connector) = await requests.GetConnectorAsync(context, name =>
             $"The connector {name} has no status: it does not exist, or has not started yet.");
-        await ConnectRequests.RespondAsync(context, json => WriteConnectorStatus(json, worker, connector, withRates: WantsRates(context)));
+        await ConnectRequests.RespondAsync(
+            context, json => WriteConnectorStatus(json, worker, connector, withRates: WantsRates(context)));
     }
 
     public async Task GetTaskAsync(HttpContext context)
     {
-        string DescribeUnknownTask(string name) => $"The task {name}-{context.PathValue("task")} has no status: it does not exist, or has not started yet.";
+        string DescribeUnknownTask(string name) =>
+            $"The task {name}-{context.PathValue("task")} has no status: it does not exist, or has not started yet.";
         var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownTask);
         var task = ReadTaskIndex(context, connector, DescribeUnknownTask);
         await ConnectRequests.RespondAsync(
-            context, json => WriteStatus(json, task, worker.Store.Statuses.Find(connector.Name, task), FindUnconfirmed(worker, connector)));
+            context,
+            json => WriteStatus(
+                json, task, worker.Store.Statuses.Find(connector.Name, task), FindUnconfirmed(worker, connector)));
     }
 
     public async Task SetTargetAsync(HttpContext context, TargetState target)
@@ -32,20 +36,23 @@ internal sealed class StateEndpoints(ConnectRequests requests)
             await MirroredConnectors.TakeOwnershipAsync(worker, connector, context.RequestAborted);
         }
 
-        await worker.Store.WriteConfigsAsync([ConfigReplay.CreateTargetRecord(connector.Name, target)], context.RequestAborted);
+        await worker.Store.WriteConfigsAsync(
+            [ConfigReplay.CreateTargetRecord(connector.Name, target)], context.RequestAborted);
         var status = isStopping ? StatusCodes.Status204NoContent : StatusCodes.Status202Accepted;
         await ConnectRequests.RespondAsync(context, status);
     }
 
     /// <summary>
-    /// Fences a source's earlier tasks. Workers do this themselves when the work is divided again; a repeated request changes nothing.
+    /// Fences a source's earlier tasks. Workers do this themselves when the work is divided again; a repeated request
+    /// changes nothing.
     /// </summary>
     public async Task FenceAsync(HttpContext context)
     {
         var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownConnector);
         if (ConnectRequests.GetConnectorType(worker, connector.Settings) != PluginKinds.NameOf(PluginKind.Source))
         {
-            throw ConnectRequests.BadRequest($"{connector.Name} is no source: only the tasks of sources write in transactions that can be fenced.");
+            throw ConnectRequests.BadRequest(
+                $"{connector.Name} is no source: only the tasks of sources write in transactions that can be fenced.");
         }
 
         if (ExactlyOnce.IsEnabled(worker.Parts.WorkerSettings))
@@ -57,7 +64,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     }
 
     /// <summary>
-    /// Without parameters, only the connector is restarted and the response has no body, as in Kafka versions without these parameters.
+    /// Without parameters, only the connector is restarted and the response has no body, as in Kafka versions without
+    /// these parameters.
     /// </summary>
     public async Task RestartAsync(HttpContext context)
     {
@@ -65,9 +73,11 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         var includeTasks = ConnectRequests.ReadQueryFlag(context, "includeTasks");
         var onlyFailed = ConnectRequests.ReadQueryFlag(context, "onlyFailed");
         // Take the statuses before the request is written: a failed job may run again before the write completes.
-        var response = StateJson.WriteValue(json => WriteConnectorStatus(json, worker, connector, MarkRestarting, includeTasks));
+        var response = StateJson.WriteValue(
+            json => WriteConnectorStatus(json, worker, connector, MarkRestarting, includeTasks));
         await worker.Store.WriteConfigsAsync(
-            [ConfigReplay.CreateRestartRecord(new RestartRequest(connector.Name, includeTasks, onlyFailed))], context.RequestAborted);
+            [ConfigReplay.CreateRestartRecord(new RestartRequest(connector.Name, includeTasks, onlyFailed))],
+            context.RequestAborted);
         if (includeTasks || onlyFailed)
         {
             await context.WriteAsync(response, StatusCodes.Status202Accepted);
@@ -88,9 +98,14 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     {
         var (worker, connector) = await requests.GetConnectorAsync(context, DescribeUnknownConnector);
         var task = ReadTaskIndex(
-            context, connector, name => $"The connector '{name}' runs no task {context.PathValue("task")}. Its /status lists the tasks.");
+            context,
+            connector,
+            name => $"The connector '{name}' runs no task {context.PathValue("task")}. Its /status lists the tasks.");
         await worker.Store.WriteConfigsAsync(
-            [ConfigReplay.CreateRestartRecord(new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false) { Task = task })],
+            [
+                ConfigReplay.CreateRestartRecord(
+                    new RestartRequest(connector.Name, IncludeTasks: true, OnlyFailed: false) { Task = task }),
+            ],
             context.RequestAborted);
         await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
     }
@@ -119,7 +134,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     public static async Task ForgetTopicsAsync(Worker worker, string connector, CancellationToken cancellation)
     {
-        var records = worker.Store.Statuses.ListTopics(connector).Select(topic => StatusReplay.CreateTopicRecord(connector, topic, 0, default, isUsed: false))
+        var records = worker.Store.Statuses.ListTopics(connector)
+            .Select(topic => StatusReplay.CreateTopicRecord(connector, topic, 0, default, isUsed: false))
             .ToList();
         worker.Board.ForgetTopics(connector);
         await worker.Store.WriteStatusesAsync(records, cancellation);
@@ -130,7 +146,11 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     /// <param name="change">Maps a known status to the one to show; null shows it unchanged.</param>
     /// <param name="changeTasks">Whether <paramref name="change"/> is for the tasks too.</param>
     public static void WriteConnectorStatus(
-        Utf8JsonWriter json, Worker worker, ConnectorConfig connector, Func<PluginStatus, PluginStatus>? change = null, bool changeTasks = true,
+        Utf8JsonWriter json,
+        Worker worker,
+        ConnectorConfig connector,
+        Func<PluginStatus, PluginStatus>? change = null,
+        bool changeTasks = true,
         bool withRates = false)
     {
         var statuses = worker.Store.Statuses;
@@ -163,7 +183,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         return worker.FindUnconfirmed(consumerGroup);
     }
 
-    private static void WriteStatus(Utf8JsonWriter json, int? task, PluginStatus? status, string? unconfirmed, double? rate = null)
+    private static void WriteStatus(
+        Utf8JsonWriter json, int? task, PluginStatus? status, string? unconfirmed, double? rate = null)
     {
         json.WriteStartObject();
         if (task is { } index)
@@ -199,7 +220,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         if (status is { Notes.IsEmpty: false })
         {
             json.WritePropertyName("notes");
-            ConnectRequests.WriteSettings(json, status.Notes.ToDictionary(note => note.Key, note => (string?)note.Value));
+            ConnectRequests.WriteSettings(
+                json, status.Notes.ToDictionary(note => note.Key, note => (string?)note.Value));
         }
 
         json.WriteEndObject();
@@ -207,7 +229,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
     private static string DescribeUnknownConnector(string name) => ConnectRequests.NotFound(name).Message;
 
-    private static int ReadTaskIndex(HttpContext context, ConnectorConfig connector, Func<string, string> describeUnknown)
+    private static int ReadTaskIndex(
+        HttpContext context, ConnectorConfig connector, Func<string, string> describeUnknown)
     {
         if (!int.TryParse(context.PathValue("task"), out var task) || task < 0 || task >= connector.ListedTaskCount)
         {

@@ -24,7 +24,11 @@ internal static class StepValidation
             .Concat(ValidateSteps(PluginKind.Predicate, ConnectorSettings.Predicates, "Predicates", settings, plugins));
 
     private static IEnumerable<ConfigResult> ValidateSteps(
-        PluginKind kind, string listSetting, string group, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+        PluginKind kind,
+        string listSetting,
+        string group,
+        IReadOnlyDictionary<string, string?> settings,
+        PluginCatalog plugins)
     {
         foreach (var alias in settings.ListOf(listSetting).Distinct())
         {
@@ -36,7 +40,11 @@ internal static class StepValidation
     }
 
     private static List<ConfigResult> ValidateStep(
-        PluginKind kind, string prefix, string alias, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+        PluginKind kind,
+        string prefix,
+        string alias,
+        IReadOnlyDictionary<string, string?> settings,
+        PluginCatalog plugins)
     {
         var stepSettings = settings.Under(prefix);
         var isTransform = kind == PluginKind.Transformation;
@@ -72,20 +80,27 @@ internal static class StepValidation
                 TransformChain.CreateTransform(plugins, settings, alias).Dispose();
                 EnsureNegateHasPredicate(prefix, stepSettings);
             });
-            RunCheck(results, prefix, TransformChain.PredicateName, () => TransformChain.FindPredicateAlias(settings, alias));
+            RunCheck(
+                results,
+                prefix,
+                TransformChain.PredicateName,
+                () => TransformChain.FindPredicateAlias(settings, alias));
         }
         else
         {
-            RunCheck(results, prefix, TransformChain.Type, () => TransformChain.CreatePredicate(plugins, settings, alias));
+            RunCheck(
+                results, prefix, TransformChain.Type, () => TransformChain.CreatePredicate(plugins, settings, alias));
         }
 
         return results;
     }
 
-    private static void RecommendClassesAndVersions(List<ConfigResult> results, List<Plugin> candidates, Plugin? selected)
+    private static void RecommendClassesAndVersions(
+        List<ConfigResult> results, List<Plugin> candidates, Plugin? selected)
     {
         var classNames = candidates.Select(plugin => plugin.ClassName).Distinct().Order(StringComparer.Ordinal);
-        var versions = candidates.Where(plugin => plugin.ClassName == selected?.ClassName).Select(plugin => plugin.Version);
+        var versions = candidates.Where(plugin => plugin.ClassName == selected?.ClassName)
+            .Select(plugin => plugin.Version);
         results[ClassIndex] = results[ClassIndex] with { Recommended = [.. classNames] };
         results[VersionIndex] = results[VersionIndex] with { Recommended = [.. versions] };
     }
@@ -100,7 +115,9 @@ internal static class StepValidation
         }
     }
 
-    /// <summary>Records a check's error at the setting that its message names, or else at the fallback setting.</summary>
+    /// <summary>
+    /// Records a check's error at the setting that its message names, or else at the fallback setting.
+    /// </summary>
     private static void RunCheck(List<ConfigResult> results, string prefix, string fallbackSetting, Action check)
     {
         try
@@ -111,7 +128,8 @@ internal static class StepValidation
         {
             // A plug-in that refuses a value when it starts names the setting without the prefix.
             var index = results.FindIndex(
-                result => e.Message.Contains($"not valid for {result.Key.Name[prefix.Length..]}:", StringComparison.Ordinal));
+                result =>
+                    e.Message.Contains($"not valid for {result.Key.Name[prefix.Length..]}:", StringComparison.Ordinal));
             if (index < 0)
             {
                 index = results.FindIndex(result => result.Key.Name == prefix + fallbackSetting);

@@ -6,7 +6,8 @@ using Milena.Platform;
 namespace Milena.Connect.Runtime.Rest;
 
 /// <summary>
-/// Checks all settings of a connector: those that every connector has, its own, and those of its converters, transforms and predicates.
+/// Checks all settings of a connector: those that every connector has, its own, and those of its converters, transforms
+/// and predicates.
 /// </summary>
 internal static class Validation
 {
@@ -25,7 +26,8 @@ internal static class Validation
 
         if (name.Any(char.IsControl))
         {
-            throw ConnectRequests.BadRequest($"The connector's name has the control character U+{(int)name.First(char.IsControl):X4}. Remove it.");
+            throw ConnectRequests.BadRequest(
+                $"The connector's name has the control character U+{(int)name.First(char.IsControl):X4}. Remove it.");
         }
 
         var (results, warnings) = await CheckAsync(worker.Parts, settings, cancellation);
@@ -49,23 +51,31 @@ internal static class Validation
         try
         {
             var resolved = parts.Resolve(settings);
-            var plugin = ConnectorSettings.GetConnectorPlugin(resolved.GetValueOrDefault(ConnectorSettings.Name) ?? "", resolved, parts.Plugins);
+            var plugin = ConnectorSettings.GetConnectorPlugin(
+                resolved.GetValueOrDefault(ConnectorSettings.Name) ?? "", resolved, parts.Plugins);
             await using var connector = plugin.Create<Connector>();
             var results = ValidateEachSetting(connector, plugin, resolved, parts);
 
-            // Errors of a single setting come first. Checks across settings would only repeat them, and are skipped for these settings.
-            var invalidSettings = results.Where(result => result.Errors.Count > 0).Select(result => result.Key.Name).ToHashSet();
+            // Errors of a single setting come first. Checks across settings would only repeat them, and are skipped for
+            // these settings.
+            var invalidSettings = results.Where(result => result.Errors.Count > 0)
+                .Select(result => result.Key.Name)
+                .ToHashSet();
             var problems = RunnerSettings.FindProblems(plugin.Kind, resolved, parts)
                 .Where(problem => !invalidSettings.Any(name => IsSameOrNested(name, problem.Name)))
                 .ToList();
             if (parts.Folders is { } folders)
             {
-                problems.AddRange(folders.FindProblems(connector, resolved, name => IsStored(name, settings, plugin, parts)));
+                problems.AddRange(
+                    folders.FindProblems(connector, resolved, name => IsStored(name, settings, plugin, parts)));
             }
 
-            if (connector is SourceConnector source && connector.Config.Validate(resolved).All(result => result.Errors.Count == 0))
+            if (connector is SourceConnector source
+                && connector.Config.Validate(resolved).All(result => result.Errors.Count == 0))
             {
-                problems.AddRange(ExactlyOnce.FindProblems(source, resolved, parts.WorkerSettings).Where(problem => !invalidSettings.Contains(problem.Name)));
+                problems.AddRange(
+                    ExactlyOnce.FindProblems(source, resolved, parts.WorkerSettings)
+                        .Where(problem => !invalidSettings.Contains(problem.Name)));
             }
 
             if (invalidSettings.Count == 0 && problems.Count == 0)
@@ -85,7 +95,10 @@ internal static class Validation
         }
     }
 
-    /// <summary>Adds the member <c>warnings</c> to a response. Kafka's worker has none, so it is left out where it would be empty.</summary>
+    /// <summary>
+    /// Adds the member <c>warnings</c> to a response. Kafka's worker has none, so it is left out where it would be
+    /// empty.
+    /// </summary>
     public static void WriteWarnings(Utf8JsonWriter json, IReadOnlyList<ConfigProblem> warnings)
     {
         if (warnings.Count == 0)
@@ -116,21 +129,25 @@ internal static class Validation
             .. connector.Config.Validate(settings),
         ];
         var validatedNames = results.ConvertAll(result => result.Key.Name);
-        results.AddRange(ValidateConverters(settings, parts.Plugins).ExceptBy(validatedNames, result => result.Key.Name));
+        results.AddRange(
+            ValidateConverters(settings, parts.Plugins).ExceptBy(validatedNames, result => result.Key.Name));
         return results;
     }
 
     private static bool IsSameOrNested(string setting, string parent) =>
         setting == parent || setting.StartsWith($"{parent}.", StringComparison.Ordinal);
 
-    /// <summary>Runs the connector's own validation on another thread, because it may call a server and block.</summary>
+    /// <summary>
+    /// Runs the connector's own validation on another thread, because it may call a server and block.
+    /// </summary>
     private static async Task<IReadOnlyList<ConfigProblem>> RunConnectorValidationAsync(
         Connector connector, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         try
         {
             return await ServiceThreads
-                .Run(() => connector.FindProblemsAsync(connector.Config.Parse(settings), cancellation).AsTask(), cancellation)
+                .Run(() =>
+                    connector.FindProblemsAsync(connector.Config.Parse(settings), cancellation).AsTask(), cancellation)
                 .WaitAsync(ValidationTimeout, cancellation);
         }
         catch (TimeoutException e)
@@ -141,8 +158,12 @@ internal static class Validation
         }
     }
 
-    /// <summary>Whether the stored connector has a setting's value. Its class counts too, or a sink could write where a source has read.</summary>
-    private static bool IsStored(string setting, IReadOnlyDictionary<string, string?> settings, Plugin plugin, WorkerDependencies parts)
+    /// <summary>
+    /// Whether the stored connector has a setting's value. Its class counts too, or a sink could write where a source
+    /// has read.
+    /// </summary>
+    private static bool IsStored(
+        string setting, IReadOnlyDictionary<string, string?> settings, Plugin plugin, WorkerDependencies parts)
     {
         var stored = parts.FindStored(settings.GetValueOrDefault(ConnectorSettings.Name) ?? "")?.Settings;
         if (stored is null || stored.GetValueOrDefault(setting) != settings.GetValueOrDefault(setting))
@@ -154,7 +175,8 @@ internal static class Validation
         return storedPlugin?.ClassName == plugin.ClassName;
     }
 
-    private static void AddError(List<ConfigResult> results, ConfigProblem problem, IReadOnlyDictionary<string, string?> settings)
+    private static void AddError(
+        List<ConfigResult> results, ConfigProblem problem, IReadOnlyDictionary<string, string?> settings)
     {
         var index = results.FindIndex(result => result.Key.Name == problem.Name);
         if (index >= 0)
@@ -176,20 +198,32 @@ internal static class Validation
         {
             ConnectorSettings.KeyConverter or ConnectorSettings.ValueConverter =>
                 (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.Converter)),
-            ConnectorSettings.HeaderConverter => (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.HeaderConverter)),
+            ConnectorSettings.HeaderConverter =>
+                (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.HeaderConverter)),
             ConnectorSettings.PluginVersion => (connector.Version, [connector.Version]),
             _ => (result.Key.Default, result.Recommended),
         };
-        return result with { Key = result.Key with { Default = defaultValue }, Value = result.Value ?? defaultValue, Recommended = choices };
+        return result with
+        {
+            Key = result.Key with { Default = defaultValue },
+            Value = result.Value ?? defaultValue,
+            Recommended = choices,
+        };
 
         IReadOnlyList<string> ListClassNames(PluginKind kind) =>
-            [.. parts.Plugins.All.Where(plugin => plugin.Kind == kind).Select(plugin => plugin.ClassName).Order(StringComparer.Ordinal)];
+            [
+                .. parts.Plugins.All.Where(plugin => plugin.Kind == kind)
+                    .Select(plugin => plugin.ClassName)
+                    .Order(StringComparer.Ordinal),
+            ];
     }
 
     /// <summary>Validates the settings of the converters that the connector names.</summary>
-    private static IEnumerable<ConfigResult> ValidateConverters(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    private static IEnumerable<ConfigResult> ValidateConverters(
+        IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
-        return ValidateConverter(ConnectorSettings.KeyConverter, PluginKind.Converter).Concat(ValidateConverter(ConnectorSettings.ValueConverter, PluginKind.Converter))
+        return ValidateConverter(ConnectorSettings.KeyConverter, PluginKind.Converter)
+            .Concat(ValidateConverter(ConnectorSettings.ValueConverter, PluginKind.Converter))
             .Concat(ValidateConverter(ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter));
 
         IReadOnlyList<ConfigResult> ValidateConverter(string name, PluginKind kind)
@@ -213,14 +247,23 @@ internal static class Validation
         }
     }
 
-    /// <summary>Validates a plug-in's settings under their full names, so that errors name them as the user wrote them.</summary>
-    public static IReadOnlyList<ConfigResult> ValidateUnder(string prefix, IEnumerable<ConfigKey> keys, IReadOnlyDictionary<string, string?> settings)
+    /// <summary>
+    /// Validates a plug-in's settings under their full names, so that errors name them as the user wrote them.
+    /// </summary>
+    public static IReadOnlyList<ConfigResult> ValidateUnder(
+        string prefix, IEnumerable<ConfigKey> keys, IReadOnlyDictionary<string, string?> settings)
     {
         // Drop the callbacks that depend on other settings: they look these up by their names without the prefix.
         ConfigDefinition prefixedDefinition =
         [
             .. keys.DistinctBy(key => key.Name).Select(
-                key => key with { Name = prefix + key.Name, DisplayName = key.DisplayName ?? key.Name, Recommend = null, IsVisible = null })
+                key => key with
+                {
+                    Name = prefix + key.Name,
+                    DisplayName = key.DisplayName ?? key.Name,
+                    Recommend = null,
+                    IsVisible = null,
+                })
         ];
         return prefixedDefinition.Validate(settings);
     }
@@ -237,9 +280,13 @@ internal static class Validation
 
     /// <summary>Shows a setting as the user gave it, and not the secret that it refers to.</summary>
     private static ConfigResult WithoutSecrets(
-        ConfigResult result, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> resolved, Redactor redactor)
+        ConfigResult result,
+        IReadOnlyDictionary<string, string?> settings,
+        IReadOnlyDictionary<string, string?> resolved,
+        Redactor redactor)
     {
-        var secrets = resolved.Where(pair => !string.IsNullOrEmpty(pair.Value) && settings[pair.Key] != pair.Value).ToList();
+        var secrets = resolved.Where(pair => !string.IsNullOrEmpty(pair.Value) && settings[pair.Key] != pair.Value)
+            .ToList();
         var value = result.Value;
         if (secrets.Count > 0)
         {

@@ -2,7 +2,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Counts the consecutive failures of a task's call to its plug-in, and says when the call is repeated.</summary>
+/// <summary>
+/// Counts the consecutive failures of a task's call to its plug-in, and says when the call is repeated.
+/// </summary>
 internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvider time)
 {
     private int _failures;
@@ -14,7 +16,10 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
     /// <summary>The pause after the last failure.</summary>
     public TimeSpan Pause { get; private set; }
 
-    /// <summary>The time left until the next call, but no more than <paramref name="max"/>: a task has other work during a long pause.</summary>
+    /// <summary>
+    /// The time left until the next call, but no more than <paramref name="max"/>: a task has other work during a long
+    /// pause.
+    /// </summary>
     public TimeSpan GetRemainingPause(TimeSpan max)
     {
         var remaining = IsFailing ? Pause - time.GetElapsedTime(_failedAt) : TimeSpan.Zero;

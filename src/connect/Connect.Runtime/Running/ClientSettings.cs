@@ -5,8 +5,8 @@ using static Milena.Client.KafkaSettings;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Reads the Java client's settings that Milena's client also has: <c>producer.*</c> and <c>consumer.*</c> of a worker, and
-/// <c>.override.*</c> of a connector. Other settings have no effect, and get a warning.
+/// Reads the Java client's settings that Milena's client also has: <c>producer.*</c> and <c>consumer.*</c> of a worker,
+/// and <c>.override.*</c> of a connector. Other settings have no effect, and get a warning.
 /// </summary>
 internal static class ClientSettings
 {
@@ -16,11 +16,17 @@ internal static class ClientSettings
     public const string WorkersProducer = "producer.";
     public const string WorkersConsumer = "consumer.";
 
-    /// <summary>Shorter than Kafka's 45 s, because the partitions of a killed task wait this long for another task.</summary>
+    /// <summary>
+    /// Shorter than Kafka's 45 s, because the partitions of a killed task wait this long for another task.
+    /// </summary>
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>A connector cannot override these: it would go to another cluster, or have other rights, than its configuration says.</summary>
-    private static readonly HashSet<string> IdentityKeys = ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
+    /// <summary>
+    /// A connector cannot override these: it would go to another cluster, or have other rights, than its configuration
+    /// says.
+    /// </summary>
+    private static readonly HashSet<string> IdentityKeys =
+        ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
 
     /// <summary>The keys that have an effect on a producer, without a prefix.</summary>
     public static IEnumerable<string> ProducerKeys => OfProducer.Keys.Concat(OfClient.Keys);
@@ -30,14 +36,16 @@ internal static class ClientSettings
 
     /// <param name="worker">Applies where the connector has no override.</param>
     /// <exception cref="ConfigException">A value is wrong.</exception>
-    public static ProducerOptions ReadProducerOptions(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    public static ProducerOptions ReadProducerOptions(
+        IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
         var workerOptions = ApplySettings(worker, WorkersProducer, OfProducer, new ProducerOptions());
         return ApplySettings(connector, ProducerPrefix, OfProducer, workerOptions);
     }
 
     /// <inheritdoc cref="ReadProducerOptions"/>
-    public static ConsumerOptions ReadConsumerOptions(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    public static ConsumerOptions ReadConsumerOptions(
+        IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
         var defaults = new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout };
         var workerOptions = ApplySettings(worker, WorkersConsumer, OfConsumer, defaults);
@@ -49,13 +57,17 @@ internal static class ClientSettings
     /// <param name="usual">The options of the worker's own client.</param>
     /// <exception cref="ConfigException">A value is wrong, or the connector names another cluster or login.</exception>
     public static ClientOptions ReadClientOptions(
-        string prefix, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker, ClientOptions usual)
+        string prefix,
+        IReadOnlyDictionary<string, string?> connector,
+        IReadOnlyDictionary<string, string?> worker,
+        ClientOptions usual)
     {
         foreach (var (name, value) in connector.Under(prefix))
         {
             if (IdentityKeys.Contains(name) && !string.IsNullOrEmpty(value))
             {
-                throw new ConfigException($"{prefix}{name} cannot be set: connectors use the cluster and the credentials of their worker. Remove it.");
+                throw new ConfigException(
+                    $"{prefix}{name} cannot be set: connectors use the cluster and the credentials of their worker. Remove it.");
             }
         }
 
@@ -64,7 +76,11 @@ internal static class ClientSettings
         return ApplySettings(connector, prefix, OfClient, workerOptions);
     }
 
-    private static T ApplySettings<T>(IReadOnlyDictionary<string, string?> settings, string prefix, Dictionary<string, Func<T, string, T>> setters, T options)
+    private static T ApplySettings<T>(
+        IReadOnlyDictionary<string, string?> settings,
+        string prefix,
+        Dictionary<string, Func<T, string, T>> setters,
+        T options)
     {
         var values = settings.Under(prefix);
         // Apply the settings in the order of their table, because some depend on earlier ones.

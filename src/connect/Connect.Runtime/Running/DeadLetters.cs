@@ -7,7 +7,8 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Writes the records that a sink skips to the topic in <c>errors.deadletterqueue.topic.name</c>, with their original key, value and headers.
+/// Writes the records that a sink skips to the topic in <c>errors.deadletterqueue.topic.name</c>, with their original
+/// key, value and headers.
 /// </summary>
 internal sealed class DeadLetters : IAsyncDisposable
 {
@@ -25,7 +26,8 @@ internal sealed class DeadLetters : IAsyncDisposable
     private bool _topicExists;
 
     /// <summary>
-    /// The original of each record, because a sink may reject a record long after it got it. An entry is collected with its record.
+    /// The original of each record, because a sink may reject a record long after it got it. An entry is collected with
+    /// its record.
     /// </summary>
     private readonly ConditionalWeakTable<SinkRecord, ConsumedRecord<byte[], byte[]>> _originals = [];
 
@@ -39,7 +41,8 @@ internal sealed class DeadLetters : IAsyncDisposable
     }
 
     /// <returns>Null where no topic is named.</returns>
-    public static DeadLetters? Create(TaskSetup setup, ConfigValues config, MilenaClient client, ProducerOptions options)
+    public static DeadLetters? Create(
+        TaskSetup setup, ConfigValues config, MilenaClient client, ProducerOptions options)
     {
         if (config.Find(TopicName) is not { Length: > 0 } topic)
         {
@@ -50,14 +53,16 @@ internal sealed class DeadLetters : IAsyncDisposable
     }
 
     /// <summary>Remembers the original of a record for as long as the record is in use.</summary>
-    public void TrackOriginal(SinkRecord record, ConsumedRecord<byte[], byte[]> original) => _originals.AddOrUpdate(record, original);
+    public void TrackOriginal(SinkRecord record, ConsumedRecord<byte[], byte[]> original) =>
+        _originals.AddOrUpdate(record, original);
 
     /// <exception cref="ConnectException">The record is not one that the sink was given.</exception>
     public ConsumedRecord<byte[], byte[]> GetOriginal(SinkRecord record)
     {
         if (!_originals.TryGetValue(record, out var original))
         {
-            throw new ConnectException($"The record at {record.Origin} cannot be rejected: it must be the same object that the task was given.");
+            throw new ConnectException(
+                $"The record at {record.Origin} cannot be rejected: it must be the same object that the task was given.");
         }
 
         return original;
@@ -65,7 +70,8 @@ internal sealed class DeadLetters : IAsyncDisposable
 
     /// <summary>Queues a record for writing. <see cref="FlushAsync"/> reports whether it was written.</summary>
     /// <exception cref="ClientException">The topic is missing and cannot be created.</exception>
-    public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, RecordFailure failure, CancellationToken cancellation)
+    public async ValueTask AddAsync(
+        ConsumedRecord<byte[], byte[]> record, RecordFailure failure, CancellationToken cancellation)
     {
         if (!_topicExists)
         {
@@ -79,7 +85,9 @@ internal sealed class DeadLetters : IAsyncDisposable
             _topic, record.Key, record.Value, headers, timestamp: record.Timestamp, cancellation: cancellation);
     }
 
-    /// <summary>Completes when all queued records are written. Offsets past them must not be committed earlier.</summary>
+    /// <summary>
+    /// Completes when all queued records are written. Offsets past them must not be committed earlier.
+    /// </summary>
     /// <exception cref="ClientException">A record could not be written.</exception>
     public async Task FlushAsync(CancellationToken cancellation)
     {
@@ -96,7 +104,8 @@ internal sealed class DeadLetters : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _producer.DisposeAsync();
 
-    private IEnumerable<KeyValuePair<string, byte[]?>> CreateContextHeaders(ConsumedRecord<byte[], byte[]> record, RecordFailure failure)
+    private IEnumerable<KeyValuePair<string, byte[]?>> CreateContextHeaders(
+        ConsumedRecord<byte[], byte[]> record, RecordFailure failure)
     {
         var redactor = _setup.Parts.Secrets.Of(new JobId(_setup.Connector, _setup.Index));
         (string Name, string Value)[] context =
@@ -112,7 +121,8 @@ internal sealed class DeadLetters : IAsyncDisposable
             ("exception.message", redactor.HideKnown(failure.Cause.Message)),
             ("exception.stacktrace", redactor.HideKnown(failure.Cause.ToString())),
         ];
-        return context.Select(entry => KeyValuePair.Create(HeaderPrefix + entry.Name, (byte[]?)Encoding.UTF8.GetBytes(entry.Value)));
+        return context.Select(
+            entry => KeyValuePair.Create(HeaderPrefix + entry.Name, (byte[]?)Encoding.UTF8.GetBytes(entry.Value)));
     }
 
     private async Task CreateTopicAsync(CancellationToken cancellation)

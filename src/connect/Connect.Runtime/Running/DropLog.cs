@@ -4,7 +4,9 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Counts the records that one run of a connector or task reads and drops. Drops are logged at a decreasing rate.</summary>
+/// <summary>
+/// Counts the records that one run of a connector or task reads and drops. Drops are logged at a decreasing rate.
+/// </summary>
 internal sealed partial class DropLog(JobId job, WorkerDependencies parts, ILogger logger)
 {
     private readonly DropCounter _counter = parts.Drops?.Find(job) ?? new DropCounter(parts.Time);

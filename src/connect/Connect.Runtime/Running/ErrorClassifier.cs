@@ -8,7 +8,9 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Decides whether a failure is known to be about its record. Only then may <c>errors.tolerance</c> skip the record.</summary>
+/// <summary>
+/// Decides whether a failure is known to be about its record. Only then may <c>errors.tolerance</c> skip the record.
+/// </summary>
 internal static class ErrorClassifier
 {
     public static bool IsRecordError(RecordFailure failure) => failure switch
@@ -23,7 +25,8 @@ internal static class ErrorClassifier
     };
 
     private static bool IsRecordError(ErrorCode code) => code is
-        ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp
+        ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord
+            or ErrorCode.InvalidTimestamp
         or ErrorCode.InvalidTopicException;
 
     /// <summary>What code throws when it meets a value that it cannot parse, or does not expect.</summary>

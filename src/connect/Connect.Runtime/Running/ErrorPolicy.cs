@@ -36,12 +36,16 @@ internal sealed record RecordFailure(string Stage, string ClassName, Exception C
 /// <param name="Result">The result, if the record was not skipped.</param>
 internal readonly record struct Attempt<T>(T? Result, RecordFailure? Failure);
 
-/// <summary>Decides what happens to records that cannot be handled, according to a connector's <c>errors.*</c> settings.</summary>
+/// <summary>
+/// Decides what happens to records that cannot be handled, according to a connector's <c>errors.*</c> settings.
+/// </summary>
 internal sealed partial class ErrorPolicy
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>The limit of the pause that a plug-in asks for, which may come from a service with a wrong clock.</summary>
+    /// <summary>
+    /// The limit of the pause that a plug-in asks for, which may come from a service with a wrong clock.
+    /// </summary>
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromDays(1);
 
     private readonly TaskRunner _task;
@@ -78,12 +82,19 @@ internal sealed partial class ErrorPolicy
         return TimeSpan.FromTicks(Math.Max(backoffTicks, requestedTicks));
     }
 
-    /// <summary>Whether to stop retrying a failing call of a source or sink. Always false without <c>errors.retry.timeout</c>.</summary>
+    /// <summary>
+    /// Whether to stop retrying a failing call of a source or sink. Always false without <c>errors.retry.timeout</c>.
+    /// </summary>
     public bool HasTriedLongEnough(TimeSpan elapsed) => _retryTimeout > TimeSpan.Zero && elapsed >= _retryTimeout;
 
-    /// <summary>Runs a record through its converters and transforms. Retriable errors are retried for <c>errors.retry.timeout</c>.</summary>
+    /// <summary>
+    /// Runs a record through its converters and transforms. Retriable errors are retried for
+    /// <c>errors.retry.timeout</c>.
+    /// </summary>
     /// <returns>An attempt with a failure if the record must be skipped.</returns>
-    /// <exception cref="ConnectException">The record cannot be handled, and the settings do not tolerate that.</exception>
+    /// <exception cref="ConnectException">
+    /// The record cannot be handled, and the settings do not tolerate that.
+    /// </exception>
     public async ValueTask<Attempt<T>> ProcessRecordAsync<TRecord, T>(
         TRecord record, Func<TRecord, ProcessingContext, ValueTask<T?>> work, CancellationToken cancellation)
     {
@@ -113,12 +124,15 @@ internal sealed partial class ErrorPolicy
         }
     }
 
-    /// <exception cref="ConnectException">The failure is not known to be about the record, or the settings do not tolerate it.</exception>
+    /// <exception cref="ConnectException">
+    /// The failure is not known to be about the record, or the settings do not tolerate it.
+    /// </exception>
     public void ThrowIfNotTolerated(RecordFailure failure)
     {
         if (Causes.IsOutOfMemory(failure.Cause))
         {
-            throw new ConnectException($"Memory has run out in stage '{failure.Stage}'. The task reads the record again.", failure.Cause);
+            throw new ConnectException(
+                $"Memory has run out in stage '{failure.Stage}'. The task reads the record again.", failure.Cause);
         }
 
         var isSkipped = Tolerates(failure);
@@ -182,6 +196,9 @@ internal sealed partial class ErrorPolicy
         return retriesForever || _time.GetElapsedTime(firstFailureAt) < _retryTimeout;
     }
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "Error encountered in task {Task}. Executing stage '{Stage}' with class '{ClassName}'{Record}.")]
-    private static partial void PassedOver(ILogger log, Exception cause, string task, string stage, string className, string record);
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "Error encountered in task {Task}. Executing stage '{Stage}' with class '{ClassName}'{Record}.")]
+    private static partial void PassedOver(
+        ILogger log, Exception cause, string task, string stage, string className, string record);
 }

@@ -56,12 +56,18 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             IntervalName, ConfigType.Long,
             $"The time between two transactions, in ms, with {BoundaryName}=interval. Without it, the worker's offset.flush.interval.ms.")
         {
-            Importance = ConfigImportance.Low, Group = Group, DisplayName = "Transaction boundary interval", Width = ConfigWidth.Short,
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            DisplayName = "Transaction boundary interval",
+            Width = ConfigWidth.Short,
             FindProblem = RequireNonNegative,
         },
         new(OffsetsTopic, ConfigType.String, "A topic for the offsets of this connector alone. Without it, they are in the topic of the workers.")
         {
-            Importance = ConfigImportance.Low, Group = "offsets.topic", DisplayName = "Offsets topic", Width = ConfigWidth.Long,
+            Importance = ConfigImportance.Low,
+            Group = "offsets.topic",
+            DisplayName = "Offsets topic",
+            Width = ConfigWidth.Long,
             FindProblem = RequireNonBlank,
         },
     ];
@@ -74,14 +80,17 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         if (!WorkerModes.Contains(mode, StringComparer.OrdinalIgnoreCase))
         {
             throw new ConfigException(
-                WorkerSupport, mode, $"Write one of {string.Join(", ", WorkerModes).ToUpperInvariant()}, in upper or lower case");
+                WorkerSupport,
+                mode,
+                $"Write one of {string.Join(", ", WorkerModes).ToUpperInvariant()}, in upper or lower case");
         }
 
         return mode.Equals(Enabled, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <exception cref="ConfigException">A setting is wrong.</exception>
-    public static ExactlyOnce Of(IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+    public static ExactlyOnce Of(
+        IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
         var config = new ConfigDefinition();
         config.AddRange(Keys);
@@ -92,9 +101,13 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
         return new ExactlyOnce(boundary, interval);
     }
 
-    /// <summary>Checks whether the connector supports what its settings require. Each setting must already be valid by itself.</summary>
+    /// <summary>
+    /// Checks whether the connector supports what its settings require. Each setting must already be valid by itself.
+    /// </summary>
     public static IEnumerable<ConfigProblem> FindProblems(
-        SourceConnector connector, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> worker)
+        SourceConnector connector,
+        IReadOnlyDictionary<string, string?> settings,
+        IReadOnlyDictionary<string, string?> worker)
     {
         if (Required.Equals(settings.GetValueOrDefault(Support), StringComparison.OrdinalIgnoreCase))
         {
@@ -118,7 +131,8 @@ internal sealed record ExactlyOnce(TransactionBoundary Boundary, TimeSpan Interv
             }
         }
 
-        if (nameof(TransactionBoundary.Connector).Equals(settings.GetValueOrDefault(BoundaryName), StringComparison.OrdinalIgnoreCase)
+        if (nameof(TransactionBoundary.Connector)
+            .Equals(settings.GetValueOrDefault(BoundaryName), StringComparison.OrdinalIgnoreCase)
             && !connector.DefinesTransactions(connector.Config.Parse(settings)))
         {
             yield return new ConfigProblem(

@@ -5,14 +5,21 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes the records of a source to their topics exactly once: each transaction holds records together with their source offsets.</summary>
+/// <summary>
+/// Writes the records of a source to their topics exactly once: each transaction holds records together with their
+/// source offsets.
+/// </summary>
 /// <remarks>
-/// A run first takes over its transactional id. That aborts what an earlier run left open, and the source continues from the offsets of the last
-/// commit. Any failure ends the run, because the next run can read what was committed even if this one never got the response.
+/// A run first takes over its transactional id. That aborts what an earlier run left open, and the source continues
+/// from the offsets of the last commit. Any failure ends the run, because the next run can read what was committed even
+/// if this one never got the response.
 /// </remarks>
 internal sealed class ExactlyOnceRunner : SourceRunner
 {
-    /// <summary>Ends an interval's transaction early at this many records, because all of them are held in memory until the commit.</summary>
+    /// <summary>
+    /// Ends an interval's transaction early at this many records, because all of them are held in memory until the
+    /// commit.
+    /// </summary>
     private const int MaxRecords = 100_000;
 
     private readonly ExactlyOnce _settings;
@@ -115,7 +122,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             using var watch = WatchBatch(records.Count);
             foreach (var record in records)
             {
-                // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them again.
+                // Send all polled records, even if the task is stopped meanwhile: not every source can deliver them
+                // again.
                 await SendRecordAsync(record);
                 await ApplyBoundaryAsync(_boundaryRequests?.Take(record) ?? SourceTransactions.End.None);
             }
@@ -162,10 +170,12 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
     private TimeSpan GetRemainingInterval() => _settings.Interval - Setup.Parts.Time.GetElapsedTime(_intervalStart);
 
-    private bool IsCommitDue() => _uncommittedRecords.Count >= MaxRecords || Memory.IsBufferFull || GetRemainingInterval() <= TimeSpan.Zero;
+    private bool IsCommitDue() =>
+        _uncommittedRecords.Count >= MaxRecords || Memory.IsBufferFull || GetRemainingInterval() <= TimeSpan.Zero;
 
     /// <summary>
-    /// Polls the plug-in, and commits meanwhile when the interval ends, so that an idle source does not hold back its last records.
+    /// Polls the plug-in, and commits meanwhile when the interval ends, so that an idle source does not hold back its
+    /// last records.
     /// </summary>
     private async Task<IReadOnlyList<SourceRecord>> PollUntilDueAsync(CancellationToken stopping)
     {
@@ -211,13 +221,16 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             try
             {
                 await Producer.PostAsync(
-                    outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition, outgoing.Timestamp, Abandoned);
+                    outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition,
+                    outgoing.Timestamp, Abandoned);
                 ConnectMetrics.CountWritten(Setup);
             }
-            catch (ClientException e) when (Errors.IsTolerant && e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge)
+            catch (ClientException e)
+                when (Errors.IsTolerant && e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge)
             {
                 // The record was never sent, so the transaction can continue without it.
-                Errors.ReportSkippedRecord(new RecordFailure(ErrorStage.Produce, JavaNames.Of(e), e), () => Describe(record));
+                Errors.ReportSkippedRecord(
+                    new RecordFailure(ErrorStage.Produce, JavaNames.Of(e), e), () => Describe(record));
             }
         }
 
@@ -241,10 +254,11 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     }
 
     /// <summary>
-    /// Ends the transaction before a pause or a stop. If the plug-in defines the boundaries, records that it has not committed are
-    /// aborted and delivered again.
+    /// Ends the transaction before a pause or a stop. If the plug-in defines the boundaries, records that it has not
+    /// committed are aborted and delivered again.
     /// </summary>
-    private Task EndOpenTransactionAsync() => _boundaryRequests is null ? CommitTransactionAsync() : ApplyBoundaryAsync(_boundaryRequests.Take());
+    private Task EndOpenTransactionAsync() =>
+        _boundaryRequests is null ? CommitTransactionAsync() : ApplyBoundaryAsync(_boundaryRequests.Take());
 
     private async Task CommitTransactionAsync()
     {
@@ -260,11 +274,13 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             using var watch = WatchWrite();
             _transaction ??= await Producer.BeginTransactionAsync(Abandoned);
             var offsets = _offsets.Values.Select(
-                record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset)).ToList();
+                record => KeyValuePair.Create(
+                    record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset)).ToList();
             var offsetRecords = await Offsets.RecordsOfAsync(Setup.Connector, offsets, Abandoned);
             foreach (var (key, value) in offsetRecords.Records)
             {
-                await Producer.PostAsync(offsetRecords.Topic, Encoding.UTF8.GetBytes(key), value, cancellation: Abandoned);
+                await Producer.PostAsync(
+                    offsetRecords.Topic, Encoding.UTF8.GetBytes(key), value, cancellation: Abandoned);
             }
 
             await _transaction.CommitAsync(Abandoned);
@@ -288,7 +304,9 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         Memory.Shrink(Memory.Bytes);
     }
 
-    /// <summary>Caches the last result, because most sources use the same object for all records of a partition.</summary>
+    /// <summary>
+    /// Caches the last result, because most sources use the same object for all records of a partition.
+    /// </summary>
     private string GetPartitionKey(IReadOnlyDictionary<string, object?> partition)
     {
         if (_lastPartition is not { } last || !ReferenceEquals(last.Partition, partition))

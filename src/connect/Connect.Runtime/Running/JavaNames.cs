@@ -11,11 +11,15 @@ internal static class JavaNames
     public static string Of(Plugin plugin, string given)
     {
         var fullNames = plugin.Names.Where(name => name.Contains('.', StringComparison.Ordinal));
-        var match = fullNames.FirstOrDefault(name => name == given || name.EndsWith($".{given}", StringComparison.Ordinal));
+        var match = fullNames.FirstOrDefault(
+            name => name == given || name.EndsWith($".{given}", StringComparison.Ordinal));
         return match ?? plugin.ClassName;
     }
 
-    /// <summary>The name of a connector's tasks by Java's convention: <c>FileStreamSinkConnector</c> has <c>FileStreamSinkTask</c>.</summary>
+    /// <summary>
+    /// The name of a connector's tasks by Java's convention: <c>FileStreamSinkConnector</c> has
+    /// <c>FileStreamSinkTask</c>.
+    /// </summary>
     /// <inheritdoc cref="Of(Plugin, string)"/>
     public static string TaskOf(Plugin connector, string given)
     {

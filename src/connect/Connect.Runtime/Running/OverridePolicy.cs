@@ -2,7 +2,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Which client settings a connector may override, according to the worker's <c>connector.client.config.override.policy</c>.</summary>
+/// <summary>
+/// Which client settings a connector may override, according to the worker's
+/// <c>connector.client.config.override.policy</c>.
+/// </summary>
 internal sealed class OverridePolicy
 {
     private const string Setting = "connector.client.config.override.policy";
@@ -12,7 +15,8 @@ internal sealed class OverridePolicy
     /// <summary>The suffix of the Java class names.</summary>
     private const string ClassSuffix = "ConnectorClientConfigOverridePolicy";
 
-    private static readonly string[] Prefixes = [ClientSettings.ProducerPrefix, ClientSettings.ConsumerPrefix, ClientSettings.AdminPrefix];
+    private static readonly string[] Prefixes =
+        [ClientSettings.ProducerPrefix, ClientSettings.ConsumerPrefix, ClientSettings.AdminPrefix];
     private static readonly HashSet<string> PrincipalKeys = ["security.protocol", "sasl.jaas.config", "sasl.mechanism"];
 
     private readonly string _name;

@@ -7,7 +7,11 @@ internal static class Prefixed
     /// <summary>Starts a plug-in whose settings the user writes with a prefix.</summary>
     /// <param name="settings">Without the prefix.</param>
     /// <exception cref="ConfigException">A setting is wrong. The message begins with the prefix.</exception>
-    public static void Start(string prefix, ConfigDefinition definition, IReadOnlyDictionary<string, string?> settings, Action<ConfigValues> start)
+    public static void Start(
+        string prefix,
+        ConfigDefinition definition,
+        IReadOnlyDictionary<string, string?> settings,
+        Action<ConfigValues> start)
     {
         try
         {
@@ -21,13 +25,19 @@ internal static class Prefixed
 
     extension(IReadOnlyDictionary<string, string?> settings)
     {
-        /// <summary>The settings that start with the prefix, with the prefix removed: <c>value.converter.</c> gives <c>schemas.enable</c>.</summary>
+        /// <summary>
+        /// The settings that start with the prefix, with the prefix removed: <c>value.converter.</c> gives
+        /// <c>schemas.enable</c>.
+        /// </summary>
         public Dictionary<string, string?> Under(string prefix) =>
-            settings.Where(setting => setting.Key.StartsWith(prefix, StringComparison.Ordinal) && setting.Key.Length > prefix.Length)
+            settings.Where(
+                setting =>
+                    setting.Key.StartsWith(prefix, StringComparison.Ordinal) && setting.Key.Length > prefix.Length)
                 .ToDictionary(setting => setting.Key[prefix.Length..], setting => setting.Value);
 
         /// <summary>The items of a comma-separated list.</summary>
         public string[] ListOf(string name) =>
-            (settings.GetValueOrDefault(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+            (settings.GetValueOrDefault(name) ?? "")
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -10,9 +10,14 @@ internal sealed class RecordConverters : IDisposable
     public const string Simple = "org.apache.kafka.connect.storage.SimpleHeaderConverter";
 
     /// <exception cref="ConfigException">A converter is unknown, or a setting of it is wrong.</exception>
-    /// <param name="schemas">For converters that write records with a schema. Null if the worker has no registry.</param>
+    /// <param name="schemas">
+    /// For converters that write records with a schema. Null if the worker has no registry.
+    /// </param>
     public RecordConverters(
-        PluginCatalog plugins, ISchemaRegistry? schemas, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+        PluginCatalog plugins,
+        ISchemaRegistry? schemas,
+        IReadOnlyDictionary<string, string?> connector,
+        IReadOnlyDictionary<string, string?> worker)
     {
         (KeyClass, Key) = CreateConverter(ConnectorSettings.KeyConverter, isKey: true);
         (ValueClass, Value) = CreateConverter(ConnectorSettings.ValueConverter, isKey: false);
@@ -26,7 +31,11 @@ internal sealed class RecordConverters : IDisposable
         (string Class, Converter Converter) CreateConverter(string name, bool isKey)
         {
             var (className, converterSettings) = Find(name, Json, connector, worker);
-            var converter = plugins.CreateFor<Converter>(name, PluginKind.Converter, className, converterSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+            var converter = plugins.CreateFor<Converter>(
+                name,
+                PluginKind.Converter,
+                className,
+                converterSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
             if (converter is IUsesSchemaRegistry registryUser)
             {
                 registryUser.WorkersRegistry = schemas;
@@ -49,9 +58,15 @@ internal sealed class RecordConverters : IDisposable
 
     public string HeaderClass { get; }
 
-    /// <summary>Finds a converter's class and settings. If the connector names no class, its settings are merged over the worker's.</summary>
+    /// <summary>
+    /// Finds a converter's class and settings. If the connector names no class, its settings are merged over the
+    /// worker's.
+    /// </summary>
     public static (string Class, IReadOnlyDictionary<string, string?> Settings) Find(
-        string name, string otherwise, IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
+        string name,
+        string otherwise,
+        IReadOnlyDictionary<string, string?> connector,
+        IReadOnlyDictionary<string, string?> worker)
     {
         var connectorSettings = connector.Under($"{name}.");
         if (connector.GetValueOrDefault(name) is { } className)

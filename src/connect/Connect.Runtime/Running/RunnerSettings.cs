@@ -4,7 +4,9 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The settings that every source has, or every sink, besides those of <see cref="ConnectorSettings.Common"/>.</summary>
+/// <summary>
+/// The settings that every source has, or every sink, besides those of <see cref="ConnectorSettings.Common"/>.
+/// </summary>
 internal static class RunnerSettings
 {
     public const string Topics = "topics";
@@ -21,11 +23,19 @@ internal static class RunnerSettings
     [
         new(Topics, ConfigType.List, "The topics that are read, with commas in between.")
         {
-            Default = "", Importance = ConfigImportance.High, Group = "Common", DisplayName = "Topics", Width = ConfigWidth.Long
+            Default = "",
+            Importance = ConfigImportance.High,
+            Group = "Common",
+            DisplayName = "Topics",
+            Width = ConfigWidth.Long
         },
         new(TopicPattern, ConfigType.String, "In place of names: the topics are read whose whole name matches.")
         {
-            Default = "", Importance = ConfigImportance.High, Group = "Common", DisplayName = "Topics regex", Width = ConfigWidth.Long,
+            Default = "",
+            Importance = ConfigImportance.High,
+            Group = "Common",
+            DisplayName = "Topics regex",
+            Width = ConfigWidth.Long,
             FindProblem = value => FindPatternProblem((string)value),
         },
         new(DeadLetters.TopicName, ConfigType.String, "The topic for records that are passed over. None without it.")
@@ -48,16 +58,22 @@ internal static class RunnerSettings
             $"{TopicCreation.Prefix}groups", ConfigType.List,
             "Groups of topics that are created alike. The settings of each begin with 'topic.creation.GROUP.'.")
         {
-            Default = "", Importance = ConfigImportance.Low, Group = "Topic Creation", DisplayName = "Topic Creation Groups"
+            Default = "",
+            Importance = ConfigImportance.Low,
+            Group = "Topic Creation",
+            DisplayName = "Topic Creation Groups"
         },
         .. ExactlyOnce.Keys,
     ];
 
     public static ConfigDefinition Of(PluginKind kind) => kind == PluginKind.Sink ? Sink : Source;
 
-    /// <summary>Checks rules that span several settings, and the settings of the connector's converters and clients.</summary>
+    /// <summary>
+    /// Checks rules that span several settings, and the settings of the connector's converters and clients.
+    /// </summary>
     /// <returns>For each problem, the setting at fault and the reason.</returns>
-    public static IEnumerable<ConfigProblem> FindProblems(PluginKind kind, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+    public static IEnumerable<ConfigProblem> FindProblems(
+        PluginKind kind, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
     {
         var isSink = kind == PluginKind.Sink;
         var kindChecks = isSink ? CreateSinkChecks(settings, parts) : CreateSourceChecks(settings, parts);
@@ -117,21 +133,26 @@ internal static class RunnerSettings
             throw new ConfigException(TopicPattern, pattern, problem);
         }
 
-        var regex = pattern.Length > 0 ? new Regex($"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout) : null;
+        var regex = pattern.Length > 0
+            ? new Regex($"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout)
+            : null;
         if (string.IsNullOrEmpty(deadLetterTopic))
         {
             return (names, regex);
         }
 
-        const string LoopAdvice = $"so the connector would read its own dead letters for ever. Change {DeadLetters.TopicName}.";
+        const string LoopAdvice =
+            $"so the connector would read its own dead letters for ever. Change {DeadLetters.TopicName}.";
         if (names.Contains(deadLetterTopic))
         {
-            throw new ConfigException($"The dead letter topic '{deadLetterTopic}' is in {Topics}=[{string.Join(", ", names)}], {LoopAdvice}");
+            throw new ConfigException(
+                $"The dead letter topic '{deadLetterTopic}' is in {Topics}=[{string.Join(", ", names)}], {LoopAdvice}");
         }
 
         if (regex is not null && regex.IsMatch(deadLetterTopic))
         {
-            throw new ConfigException($"The dead letter topic '{deadLetterTopic}' matches {TopicPattern}={pattern}, {LoopAdvice}");
+            throw new ConfigException(
+                $"The dead letter topic '{deadLetterTopic}' matches {TopicPattern}={pattern}, {LoopAdvice}");
         }
 
         return (names, regex);
@@ -160,7 +181,8 @@ internal static class RunnerSettings
         }
 
         yield return new(Topics, () => CheckTopics(Topics, settings.ListOf(Topics)));
-        yield return new(ConnectorSettings.Class, () => ClientSettings.ReadConsumerOptions(settings, parts.WorkerSettings));
+        yield return new(
+            ConnectorSettings.Class, () => ClientSettings.ReadConsumerOptions(settings, parts.WorkerSettings));
         yield return CreateClientCheck(ClientSettings.ConsumerPrefix, settings, parts);
     }
 
@@ -170,7 +192,8 @@ internal static class RunnerSettings
         foreach (var name in TargetTopicSettings)
         {
             // Skip topic names with ${…}: some connectors replace that with parts of the record.
-            if (settings.GetValueOrDefault(name) is { Length: > 0 } topic && !topic.Contains("${", StringComparison.Ordinal))
+            if (settings.GetValueOrDefault(name) is { Length: > 0 } topic
+                && !topic.Contains("${", StringComparison.Ordinal))
             {
                 yield return new(name, () => CheckTopics(name, topic.Trim()));
             }
@@ -183,18 +206,21 @@ internal static class RunnerSettings
 
     private static SettingCheck CreateClientCheck(
         string prefix, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts) =>
-        new(ConnectorSettings.Class, () => ClientSettings.ReadClientOptions(prefix, settings, parts.WorkerSettings, parts.Client.Options));
+        new(ConnectorSettings.Class, () =>
+            ClientSettings.ReadClientOptions(prefix, settings, parts.WorkerSettings, parts.Client.Options));
 
     private static SettingCheck CreateConverterCheck(
         string name, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
     {
-        // Check one converter at a time, with the worker's for the others, so that an error is attributed to the right one.
+        // Check one converter at a time, with the worker's for the others, so that an error is attributed to the right
+        // one.
         var converterSettings = settings
             .Where(setting => setting.Key == name || setting.Key.StartsWith($"{name}.", StringComparison.Ordinal))
             .ToDictionary();
         return new SettingCheck(
             name,
-            () => new RecordConverters(parts.Plugins, parts.Schemas, converterSettings, parts.WorkerSettings).Dispose());
+            () => new RecordConverters(parts.Plugins, parts.Schemas, converterSettings, parts.WorkerSettings)
+                .Dispose());
     }
 
     private static string? FindOverrideInMessage(string message, IReadOnlyDictionary<string, string?> settings) =>

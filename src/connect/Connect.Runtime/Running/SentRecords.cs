@@ -5,10 +5,12 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The records of a source that are in flight, in the order in which they were read. Tracks the source's progress.</summary>
+/// <summary>
+/// The records of a source that are in flight, in the order in which they were read. Tracks the source's progress.
+/// </summary>
 /// <remarks>
-/// An offset may be stored when its record and all earlier records of its source partition have arrived. Only one task adds records. Their number and
-/// size are bounded, so that a source cannot outrun the cluster for long.
+/// An offset may be stored when its record and all earlier records of its source partition have arrived. Only one task
+/// adds records. Their number and size are bounded, so that a source cannot outrun the cluster for long.
 /// </remarks>
 /// <param name="failed">Called with a record that did not arrive; returns whether it may be skipped.</param>
 /// <param name="held">Counts the records in the node's budget, and lowers the bound while that is short.</param>
@@ -47,7 +49,8 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     }
 
     /// <summary>
-    /// Completes when there is space for another record. Call it before sending: a record that was sent but not tracked would be duplicated later.
+    /// Completes when there is space for another record. Call it before sending: a record that was sent but not tracked
+    /// would be duplicated later.
     /// </summary>
     public async ValueTask WaitForCapacityAsync(CancellationToken cancellation)
     {
@@ -74,7 +77,9 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     /// <summary>Marks that no more records will be added.</summary>
     public void Complete() => _sent.Writer.TryComplete();
 
-    /// <summary>Tracks the deliveries. Completes after <see cref="Complete"/>, when the outcome of every record is known.</summary>
+    /// <summary>
+    /// Tracks the deliveries. Completes after <see cref="Complete"/>, when the outcome of every record is known.
+    /// </summary>
     /// <exception cref="DataException">A source partition cannot be stored.</exception>
     public async Task TrackDeliveriesAsync()
     {
@@ -139,7 +144,8 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     }
 
     /// <summary>
-    /// The newest record of each source partition that has advanced since the last call, and the offsets without a record that are stored with them.
+    /// The newest record of each source partition that has advanced since the last call, and the offsets without a
+    /// record that are stored with them.
     /// </summary>
     public (Dictionary<string, SourceRecord> Offsets, List<SourceRecord> Alone) TakeOffsets()
     {
@@ -179,7 +185,9 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
         }
     }
 
-    /// <summary>Caches the last result, because most sources use the same object for all records of a partition.</summary>
+    /// <summary>
+    /// Caches the last result, because most sources use the same object for all records of a partition.
+    /// </summary>
     private string GetPartitionKey(IReadOnlyDictionary<string, object?> partition)
     {
         if (_lastPartition is not { } last || !ReferenceEquals(last.Partition, partition))

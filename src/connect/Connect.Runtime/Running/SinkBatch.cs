@@ -22,7 +22,9 @@ internal sealed class SinkBatch
         }
     }
 
-    /// <summary>For each partition, the offset of its first record that is not done, or the offset after its last record.</summary>
+    /// <summary>
+    /// For each partition, the offset of its first record that is not done, or the offset after its last record.
+    /// </summary>
     public Dictionary<SinkPartition, long> FindResumeOffsets(Func<SinkRecord, bool> isDone, SinkHistories histories)
     {
         var next = new Dictionary<SinkPartition, long>(_nextOffsets);
@@ -43,7 +45,8 @@ internal sealed class SinkBatch
         {
             if (_nextOffsets.Remove(partition))
             {
-                Records.RemoveAll(record => record.Origin.Topic == partition.Topic && record.Origin.Partition == partition.Partition);
+                Records.RemoveAll(
+                    record => record.Origin.Topic == partition.Topic && record.Origin.Partition == partition.Partition);
             }
         }
     }

@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Seeks and pauses a sink's consumer. A paused consumer returns no records but stays in its group. Partitions that were revoked
-/// meanwhile are ignored.
+/// Seeks and pauses a sink's consumer. A paused consumer returns no records but stays in its group. Partitions that
+/// were revoked meanwhile are ignored.
 /// </summary>
 internal sealed class SinkConsumer(Consumer<byte[], byte[]> consumer)
 {

@@ -12,7 +12,8 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
     private readonly Dictionary<TopicPartition, long> _countedEnds = [];
 
     /// <summary>Notes offsets that the consumer has passed over. Thread-safe.</summary>
-    public void Add(TopicPartition partition, long offset, long nextOffset) => _gaps.Enqueue((partition, offset, nextOffset));
+    public void Add(TopicPartition partition, long offset, long nextOffset) =>
+        _gaps.Enqueue((partition, offset, nextOffset));
 
     /// <summary>Call it before the records behind a gap are put.</summary>
     public async Task CountAsync(Consumer<byte[], byte[]> consumer, CancellationToken cancellation)
@@ -22,8 +23,8 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
             // The consumer can meet a gap twice: from the group's offset, and again after the sink's seek.
             if (_countedEnds.GetValueOrDefault(gap.Partition) != gap.NextOffset)
             {
-                // A sink that stores its offsets seeks to just after its last record. The group's offset may be further,
-                // past records that a transform has filtered, and those were not lost.
+                // A sink that stores its offsets seeks to just after its last record. The group's offset may be
+                // further, past records that a transform has filtered, and those were not lost.
                 var committedOffset = await FindCommittedAsync(consumer, gap.Partition, cancellation);
                 drops.AddSkipped(gap.Partition, Math.Max(gap.Offset, committedOffset), gap.NextOffset);
                 _countedEnds[gap.Partition] = gap.NextOffset;
@@ -34,7 +35,8 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
         }
     }
 
-    private static async Task<long> FindCommittedAsync(Consumer<byte[], byte[]> consumer, TopicPartition partition, CancellationToken cancellation)
+    private static async Task<long> FindCommittedAsync(
+        Consumer<byte[], byte[]> consumer, TopicPartition partition, CancellationToken cancellation)
     {
         try
         {

@@ -5,11 +5,17 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Knows the <see cref="PartitionHistory"/> of each partition of a sink task. Only the indexer is thread-safe.</summary>
-/// <remarks>A new fork comes with a new leader epoch, so the forks are read again whenever the epoch of the records changes.</remarks>
+/// <summary>
+/// Knows the <see cref="PartitionHistory"/> of each partition of a sink task. Only the indexer is thread-safe.
+/// </summary>
+/// <remarks>
+/// A new fork comes with a new leader epoch, so the forks are read again whenever the epoch of the records changes.
+/// </remarks>
 internal sealed class SinkHistories(AdminClient admin)
 {
-    /// <summary>A fork's id counts seconds, and no partition gets this many records in a second. Shifted offsets have 18 digits.</summary>
+    /// <summary>
+    /// A fork's id counts seconds, and no partition gets this many records in a second. Shifted offsets have 18 digits.
+    /// </summary>
     private const long ShiftPerId = 100_000_000;
 
     private readonly ConcurrentDictionary<SinkPartition, PartitionHistory> _histories = [];
@@ -17,7 +23,8 @@ internal sealed class SinkHistories(AdminClient admin)
     /// <summary>The leader epoch of the last record for which the history is known to be complete.</summary>
     private readonly Dictionary<SinkPartition, int> _epochs = [];
 
-    public PartitionHistory this[SinkPartition partition] => _histories.GetValueOrDefault(partition, PartitionHistory.Unforked);
+    public PartitionHistory this[SinkPartition partition] =>
+        _histories.GetValueOrDefault(partition, PartitionHistory.Unforked);
 
     public static PartitionHistory CreateHistory(TopicForks forks, int partition)
     {
@@ -26,14 +33,19 @@ internal sealed class SinkHistories(AdminClient admin)
             return PartitionHistory.Unforked;
         }
 
-        return new PartitionHistory(forks.All.Select(fork => new PartitionFork(fork.StartOf(partition), fork.Id * ShiftPerId)));
+        return new PartitionHistory(
+            forks.All.Select(fork => new PartitionFork(fork.StartOf(partition), fork.Id * ShiftPerId)));
     }
 
-    /// <summary>Reads the histories of new partitions, which the plug-in's first seeks need. The partitions need no leader for that.</summary>
+    /// <summary>
+    /// Reads the histories of new partitions, which the plug-in's first seeks need. The partitions need no leader for
+    /// that.
+    /// </summary>
     /// <exception cref="ClientException">No broker has responded.</exception>
     public async Task OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
     {
-        var response = await admin.DescribeForksAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation);
+        var response =
+            await admin.DescribeForksAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation);
         if (response.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
         {
             response.ThrowIfFailed();
@@ -52,7 +64,9 @@ internal sealed class SinkHistories(AdminClient admin)
     }
 
     /// <summary>Completes the histories for records that were read.</summary>
-    /// <returns>The partitions whose records must not be delivered, each with the offset from which to read it again.</returns>
+    /// <returns>
+    /// The partitions whose records must not be delivered, each with the offset from which to read it again.
+    /// </returns>
     public async Task<Dictionary<SinkPartition, long>> UpdateAsync(
         IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken cancellation)
     {
@@ -64,7 +78,8 @@ internal sealed class SinkHistories(AdminClient admin)
         }
 
         var response = await admin.DescribeForksAtLeadersAsync(changedPartitions, cancellation);
-        foreach (var partitionRecords in records.Where(record => changedPartitions.Contains(record.TopicPartition)).GroupBy(GetPartition))
+        foreach (var partitionRecords in records.Where(record => changedPartitions.Contains(record.TopicPartition))
+            .GroupBy(GetPartition))
         {
             var partition = partitionRecords.Key;
             var first = partitionRecords.First();
@@ -82,7 +97,8 @@ internal sealed class SinkHistories(AdminClient admin)
             // A broker of an earlier version reports no forks. Without the known ones, the sink would skip records.
             var history = forks.All.IsEmpty ? this[partition] : CreateHistory(forks, partition.Partition);
 
-            // A task that ran during the cutover may have waited beyond the start of the fork, at an offset of the lost cluster.
+            // A task that ran during the cutover may have waited beyond the start of the fork, at an offset of the lost
+            // cluster.
             var newForks = history.Forks.Except(this[partition].Forks);
             if (newForks.Min(fork => (long?)fork.StartOffset) is { } start && start < first.Offset)
             {
@@ -124,5 +140,6 @@ internal sealed class SinkHistories(AdminClient admin)
     private bool HasNewEpoch(ConsumedRecord<byte[], byte[]> record) =>
         !_epochs.TryGetValue(GetPartition(record), out var epoch) || epoch != record.LeaderEpoch;
 
-    private static SinkPartition GetPartition(ConsumedRecord<byte[], byte[]> record) => new(record.Topic, record.Partition);
+    private static SinkPartition GetPartition(ConsumedRecord<byte[], byte[]> record) =>
+        new(record.Topic, record.Partition);
 }

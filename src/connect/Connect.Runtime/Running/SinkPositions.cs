@@ -69,11 +69,13 @@ internal sealed class SinkPositions
             .ToDictionary(partition => partition, partition => _positions[partition].Next!.Value);
 
     /// <summary>
-    /// Whether to commit this offset. False if it is already committed, or if the sink made a mistake: the offset is past what was put, or the
-    /// partition belongs to another task.
+    /// Whether to commit this offset. False if it is already committed, or if the sink made a mistake: the offset is
+    /// past what was put, or the partition belongs to another task.
     /// </summary>
     public bool MayCommit(SinkPartition partition, long offset) =>
-        _positions.GetValueOrDefault(partition) is { Next: { } next } position && offset <= next && offset != position.Committed;
+        _positions.GetValueOrDefault(partition) is { Next: { } next } position
+        && offset <= next
+        && offset != position.Committed;
 
     /// <summary>Goes back to what was committed.</summary>
     /// <returns>The offsets from which to read again.</returns>

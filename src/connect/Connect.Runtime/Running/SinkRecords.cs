@@ -6,13 +6,23 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Converts and transforms consumed records for a sink, and skips those that cannot be read.</summary>
 internal sealed class SinkRecords(
-    ErrorPolicy errors, RecordConverters converters, TransformChain transforms, DeadLetters? deadLetters, SinkHistories histories) : IDisposable
+    ErrorPolicy errors,
+    RecordConverters converters,
+    TransformChain transforms,
+    DeadLetters? deadLetters,
+    SinkHistories histories) : IDisposable
 {
     /// <summary>Adds records in their order, and waits until the skipped ones are in the dead letter queue.</summary>
-    /// <remarks>A sink that stores its offsets itself passes a skipped record when it writes the next one, long before the worker commits.</remarks>
+    /// <remarks>
+    /// A sink that stores its offsets itself passes a skipped record when it writes the next one, long before the
+    /// worker commits.
+    /// </remarks>
     /// <exception cref="ConnectException">A record cannot be read, and the settings do not tolerate that.</exception>
     public async Task AddAsync(
-        SinkBatch batch, IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, SinkPositions positions, CancellationToken cancellation)
+        SinkBatch batch,
+        IReadOnlyList<ConsumedRecord<byte[], byte[]>> records,
+        SinkPositions positions,
+        CancellationToken cancellation)
     {
         var hasSkipped = false;
         foreach (var record in records)
@@ -25,7 +35,9 @@ internal sealed class SinkRecords(
             }
 
             var attempt = await errors.ProcessRecordAsync<ConsumedRecord<byte[], byte[]>, SinkRecord>(
-                record, (consumedRecord, processing) => ConvertAndTransformAsync(consumedRecord, processing, cancellation), cancellation);
+                record,
+                (consumedRecord, processing) => ConvertAndTransformAsync(consumedRecord, processing, cancellation),
+                cancellation);
             if (attempt.Failure is { } failure)
             {
                 var origin = new RecordOrigin(record.Topic, record.Partition, record.Offset);
@@ -63,7 +75,8 @@ internal sealed class SinkRecords(
     }
 
     /// <returns>Null for a record that a transform has left out.</returns>
-    private async ValueTask<SinkRecord?> ConvertAndTransformAsync(ConsumedRecord<byte[], byte[]> record, ProcessingContext processing, CancellationToken cancellation)
+    private async ValueTask<SinkRecord?> ConvertAndTransformAsync(
+        ConsumedRecord<byte[], byte[]> record, ProcessingContext processing, CancellationToken cancellation)
     {
         processing.Set(ErrorStage.KeyConverter, converters.KeyClass);
         var key = await converters.Key.ReadAsync(record.Topic, record.Headers, record.Key, cancellation);

@@ -8,8 +8,8 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Delivers the records of topics to a sink, as a member of the connector's consumer group.</summary>
 /// <remarks>
-/// Rebalance callbacks run between two reads, possibly after this task has stopped waiting for records. So both the callbacks and the task's loop
-/// take a lock before they call the plug-in.
+/// Rebalance callbacks run between two reads, possibly after this task has stopped waiting for records. So both the
+/// callbacks and the task's loop take a lock before they call the plug-in.
 /// </remarks>
 internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 {
@@ -34,7 +34,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     private volatile bool _mustCommit;
 
     /// <summary>
-    /// The error after which records given to the sink may not have been written. From then on nothing is committed, and the task ends.
+    /// The error after which records given to the sink may not have been written. From then on nothing is committed,
+    /// and the task ends.
     /// </summary>
     private volatile Exception? _writeFailure;
 
@@ -53,14 +54,16 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var producerOptions = ClientSettings.ReadProducerOptions(Settings, setup.Parts.WorkerSettings);
         var consumerClient = GetOrCreateClient(ClientSettings.ConsumerPrefix);
         var producerClient = GetOrCreateClient(ClientSettings.ProducerPrefix);
-        var converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
+        var converters =
+            new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         var transforms = new TransformChain(setup.Parts.Plugins, Settings);
         // Create the objects that hold connections last, so that a wrong setting leaks none.
         _deadLetters = DeadLetters.Create(setup, RunnerSettings.Sink.Parse(Settings), producerClient, producerOptions);
         _histories = new SinkHistories(consumerClient.Admin);
         _records = new SinkRecords(Errors, converters, transforms, _deadLetters, _histories);
         _gaps = new SinkGaps(Drops, _positions);
-        _consumer = consumerClient.CreateConsumer<byte[], byte[]>(SinkGroup.Of(setup.Connector, Settings), consumerOptions with { OnSkipped = _gaps.Add });
+        _consumer = consumerClient.CreateConsumer<byte[], byte[]>(
+            SinkGroup.Of(setup.Connector, Settings), consumerOptions with { OnSkipped = _gaps.Add });
         var callbacks = new RebalanceCallbacks
         {
             Assigned = OpenPartitionsAsync,
@@ -128,7 +131,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         await RunShutdownStepAsync("end its plug-in", () => CallPluginAsync(_task.DisposeAsync));
         if (_deadLetters is not null)
         {
-            await RunShutdownStepAsync("close its producer", () => _deadLetters.DisposeAsync().AsTask().WaitAsync(Abandoned));
+            await RunShutdownStepAsync(
+                "close its producer", () => _deadLetters.DisposeAsync().AsTask().WaitAsync(Abandoned));
         }
 
         _records.Dispose();
@@ -149,7 +153,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             {
                 if (_writeFailure is { } writeFailure)
                 {
-                    throw new ConnectException($"The task could not write what it had kept: {writeFailure.Message}", writeFailure);
+                    throw new ConnectException(
+                        $"The task could not write what it had kept: {writeFailure.Message}", writeFailure);
                 }
 
                 using (WatchBatch(records.Count))
@@ -191,7 +196,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
 
     private static SinkPartition ToSinkPartition(TopicPartition partition) => new(partition.Topic, partition.Partition);
 
-    private static TopicPartition ToTopicPartition(SinkPartition partition) => new(partition.Topic, partition.Partition);
+    private static TopicPartition ToTopicPartition(SinkPartition partition) =>
+        new(partition.Topic, partition.Partition);
 
     /// <summary>The next records; empty if the wait was cut short for other work.</summary>
     private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> ReadBatchAsync(CancellationToken stopping)
@@ -352,7 +358,9 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
     }
 
-    /// <summary>Lets the next commit cover what a failed put has written, so that a restart does not write it again.</summary>
+    /// <summary>
+    /// Lets the next commit cover what a failed put has written, so that a restart does not write it again.
+    /// </summary>
     private void AdvancePastWrittenRecords()
     {
         // A call that was abandoned may still be running.
@@ -368,7 +376,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     /// <summary>Waits for a call of the plug-in, and shows in the task's status when it hangs.</summary>
     private async Task WatchPluginCallAsync(Task call)
     {
-        using var watch = WatchForStall(FailureTracker.Hangs, "The sink has waited for its other system for a minute or more.");
+        using var watch = WatchForStall(
+            FailureTracker.Hangs, "The sink has waited for its other system for a minute or more.");
         await call;
     }
 
@@ -378,7 +387,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         var assignment = _consumer.Assignment;
         foreach (var (partition, _) in _seeks)
         {
-            if (_seeks.TryRemove(partition, out var requestedOffset) && assignment.Contains(ToTopicPartition(partition)))
+            if (_seeks.TryRemove(partition, out var requestedOffset)
+                && assignment.Contains(ToTopicPartition(partition)))
             {
                 var offset = _histories.ResolveSeekOffset(partition, requestedOffset);
                 SeekTo(partition, offset);
@@ -405,7 +415,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         IReadOnlyDictionary<SinkPartition, long> flushedOffsets;
         try
         {
-            var flushing = CallPluginAsync(() => _task.BeforeCommitAsync(_histories.ToSinkOffsets(nextOffsets), Abandoned));
+            var flushing = CallPluginAsync(
+                () => _task.BeforeCommitAsync(_histories.ToSinkOffsets(nextOffsets), Abandoned));
             await WatchPluginCallAsync(flushing);
             flushedOffsets = _histories.ToLogOffsets(await flushing);
             if (_deadLetters is not null)
@@ -429,13 +440,14 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
         catch (Exception e)
         {
-            // The plug-in may have dropped what it could not write. If it were asked again while the failed task leaves its group, it
-            // would agree to a commit.
+            // The plug-in may have dropped what it could not write. If it were asked again while the failed task leaves
+            // its group, it would agree to a commit.
             _writeFailure = e;
             throw;
         }
 
-        var offsets = flushedOffsets.Where(pair => nextOffsets.ContainsKey(pair.Key) && _positions.MayCommit(pair.Key, pair.Value))
+        var offsets = flushedOffsets.Where(
+            pair => nextOffsets.ContainsKey(pair.Key) && _positions.MayCommit(pair.Key, pair.Value))
             .ToDictionary(pair => ToTopicPartition(pair.Key), pair => new CommittedOffset(pair.Value));
         if (offsets.Count > 0)
         {
@@ -492,7 +504,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                 await RunShutdownStepAsync("commit its offsets", () => FlushAndCommitAsync(closed));
             }
 
-            await RunShutdownStepAsync("close its partitions", () => CallPluginAsync(() => _task.CloseAsync(closed, areLost, Abandoned)));
+            await RunShutdownStepAsync(
+                "close its partitions", () => CallPluginAsync(() => _task.CloseAsync(closed, areLost, Abandoned)));
             _positions.Close(closed);
         }
         finally
@@ -504,12 +517,17 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} cannot read its topics, and tries again: {Reason}")]
     private static partial void ReadsAgain(ILogger log, string task, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} could not take {Count} records, and gets them again in {Pause}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Task} could not take {Count} records, and gets them again in {Pause}: {Reason}")]
     private static partial void PutsAgain(ILogger log, string task, int count, TimeSpan pause, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} could not write what it had kept, and gets all again since the last commit: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "{Task} could not write what it had kept, and gets all again since the last commit: {Reason}")]
     private static partial void GoesBack(ILogger log, string task, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The offsets of {Task} are not committed, and are tried again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The offsets of {Task} are not committed, and are tried again: {Reason}")]
     private static partial void NotCommitted(ILogger log, string task, string reason);
 }

@@ -23,7 +23,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         : base(setup, connector)
     {
         _config = connector.Config.Parse(Settings);
-        _converters = new RecordConverters(setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
+        _converters = new RecordConverters(
+            setup.Parts.Plugins, setup.Parts.Schemas, Settings, setup.Parts.WorkerSettings);
         _transforms = new TransformChain(setup.Parts.Plugins, Settings);
         _topics = new TopicCreation(setup.Parts.Client.Admin, Settings, setup.Parts.WorkerSettings);
         _retries = new CallRetries(this, Errors, setup.Parts.Time);
@@ -66,7 +67,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         await base.DisposeAsync();
     }
 
-    protected Task StartPluginAsync(CancellationToken ending) => CallPluginAsync(() => new ValueTask(Plugin.StartAsync(this, _config, ending)));
+    protected Task StartPluginAsync(CancellationToken ending) =>
+        CallPluginAsync(() => new ValueTask(Plugin.StartAsync(this, _config, ending)));
 
     /// <summary>Completes when the source is not paused.</summary>
     protected async Task WaitWhilePausedAsync(CancellationToken ending)
@@ -126,7 +128,8 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
             return null;
         }
 
-        var attempt = await Errors.ProcessRecordAsync<SourceRecord, OutgoingRecord>(record, TransformAndConvertAsync, cancellation);
+        var attempt = await Errors.ProcessRecordAsync<SourceRecord, OutgoingRecord>(
+            record, TransformAndConvertAsync, cancellation);
         if (attempt.Failure is { } failure)
         {
             Errors.ReportSkippedRecord(failure, () => Describe(record));
@@ -178,16 +181,24 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         }
 
         processing.Set(ErrorStage.KeyConverter, _converters.KeyClass);
-        var key = await _converters.Key.WriteAsync(record.Topic, headers, new SchemaAndValue(record.KeySchema, record.Key), Abandoned);
+        var key = await _converters.Key.WriteAsync(
+            record.Topic, headers, new SchemaAndValue(record.KeySchema, record.Key), Abandoned);
         processing.Set(ErrorStage.ValueConverter, _converters.ValueClass);
-        var value = await _converters.Value.WriteAsync(record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), Abandoned);
+        var value = await _converters.Value.WriteAsync(
+            record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), Abandoned);
         return new OutgoingRecord(record.Topic, record.Partition, key, value, headers, record.Timestamp);
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "{Task} could not read its source, and tries again in {Pause}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "{Task} could not read its source, and tries again in {Pause}: {Reason}")]
     private static partial void PollsAgain(ILogger log, string task, TimeSpan pause, string reason);
 
     /// <summary>A source's record as its topic gets it.</summary>
     protected sealed record OutgoingRecord(
-        string Topic, int? Partition, byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers, DateTimeOffset? Timestamp);
+        string Topic,
+        int? Partition,
+        byte[]? Key,
+        byte[]? Value,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> Headers,
+        DateTimeOffset? Timestamp);
 }

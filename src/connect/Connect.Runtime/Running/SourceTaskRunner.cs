@@ -93,7 +93,8 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         {
             // The producer keeps the order of the calls, so there is no need to wait for a delivery here.
             delivery = Producer.SendAsync(
-                outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition, outgoing.Timestamp, CancellationToken.None);
+                outgoing.Topic, outgoing.Key, outgoing.Value, outgoing.Headers, outgoing.Partition, outgoing.Timestamp,
+                CancellationToken.None);
             ConnectMetrics.CountWritten(Setup);
         }
         catch (ClientException e)
@@ -140,7 +141,8 @@ internal sealed partial class SourceTaskRunner : SourceRunner
     {
         while (true)
         {
-            await _sent.WhenWanted.WaitAsync(FlushInterval, Setup.Parts.Time, ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _sent.WhenWanted.WaitAsync(FlushInterval, Setup.Parts.Time, ending)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (ending.IsCancellationRequested)
             {
                 return;
@@ -177,7 +179,8 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         {
             var startedAt = Setup.Parts.Time.GetTimestamp();
             var offsetsByPartition = offsets.Values.Select(
-                record => KeyValuePair.Create(record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset));
+                record => KeyValuePair.Create(
+                    record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset));
             await Offsets.WriteAsync(Setup.Connector, [.. offsetsByPartition], cancellation);
             _sent.MarkArrived(offsetOnlyRecords);
             ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
@@ -190,6 +193,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The offsets of {Task} are not stored, and are tried again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The offsets of {Task} are not stored, and are tried again: {Reason}")]
     private static partial void NotStored(ILogger log, string task, string reason);
 }

@@ -3,7 +3,8 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Holds the commits and aborts that a task has requested until their records are processed. The task may call it from another thread.
+/// Holds the commits and aborts that a task has requested until their records are processed. The task may call it from
+/// another thread.
 /// </summary>
 internal sealed class SourceTransactions : ISourceTransactions
 {

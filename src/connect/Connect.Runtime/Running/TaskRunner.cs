@@ -68,7 +68,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     protected TimeSpan FlushInterval { get; }
 
     /// <summary>
-    /// Cancelled when a stopping task has used up <c>task.shutdown.graceful.timeout.ms</c>. The worker then stops waiting for the plug-in.
+    /// Cancelled when a stopping task has used up <c>task.shutdown.graceful.timeout.ms</c>. The worker then stops
+    /// waiting for the plug-in.
     /// </summary>
     protected CancellationToken Abandoned { get; }
 
@@ -78,7 +79,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     public void TellTrouble(string subject, string? sentence) =>
         Setup.Parts.SetNote(new JobId(Setup.Connector, Setup.Index), subject, sentence, isFailure: true);
 
-    public virtual void ReportDropped(string position, string cause, long count = 1) => Drops.Add(new DropCause(cause, Position: position), count);
+    public virtual void ReportDropped(string position, string cause, long count = 1) =>
+        Drops.Add(new DropCause(cause, Position: position), count);
 
     /// <inheritdoc cref="FailureTracker.Set"/>
     public void SetFailure(string subject, string? reason, TimeSpan? timeout = null) =>
@@ -123,12 +125,16 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     {
     }
 
-    /// <summary>The worker's client, or one that ends with this task if the settings need other options. It connects when it is used.</summary>
+    /// <summary>
+    /// The worker's client, or one that ends with this task if the settings need other options. It connects when it is
+    /// used.
+    /// </summary>
     /// <inheritdoc cref="ClientSettings.ReadClientOptions" path="/param[@name='prefix']|/exception"/>
     protected MilenaClient GetOrCreateClient(string prefix)
     {
         var workerClient = Setup.Parts.Client;
-        var options = ClientSettings.ReadClientOptions(prefix, Settings, Setup.Parts.WorkerSettings, workerClient.Options);
+        var options = ClientSettings.ReadClientOptions(
+            prefix, Settings, Setup.Parts.WorkerSettings, workerClient.Options);
         if (options == workerClient.Options)
         {
             return workerClient;
@@ -146,7 +152,9 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         Setup.Parts.Committed?.Invoke();
     }
 
-    /// <summary>Shows the reason in the task's status, which raises an alert, unless the result is disposed within a minute.</summary>
+    /// <summary>
+    /// Shows the reason in the task's status, which raises an alert, unless the result is disposed within a minute.
+    /// </summary>
     protected IDisposable WatchForStall(string subject, string reason)
     {
         SetFailure(subject, reason, MaxStall);
@@ -154,7 +162,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     }
 
     protected IDisposable WatchWrite() =>
-        WatchForStall(FailureTracker.Writes, "The brokers have not acknowledged the task's records for a minute or more.");
+        WatchForStall(
+            FailureTracker.Writes, "The brokers have not acknowledged the task's records for a minute or more.");
 
     /// <summary>Watches the work on a batch of records.</summary>
     /// <returns>Null for an empty batch, because an idle task is not held up.</returns>
@@ -171,13 +180,19 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     /// <summary>Starts the plug-in's time limit for stopping.</summary>
     protected void StartShutdownTimer() => _abandoning.CancelAfter(_shutdownTimeout);
 
-    /// <summary>Calls the plug-in on a thread that it may block. A call that never returns does not keep the task from stopping.</summary>
-    protected Task CallPluginAsync(Func<ValueTask> call) => ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
+    /// <summary>
+    /// Calls the plug-in on a thread that it may block. A call that never returns does not keep the task from stopping.
+    /// </summary>
+    protected Task CallPluginAsync(Func<ValueTask> call) =>
+        ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
 
     /// <inheritdoc cref="CallPluginAsync(Func{ValueTask})"/>
-    protected Task<T> CallPluginAsync<T>(Func<ValueTask<T>> call) => ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
+    protected Task<T> CallPluginAsync<T>(Func<ValueTask<T>> call) =>
+        ServiceThreads.Run(() => call().AsTask()).WaitAsync(Abandoned);
 
-    /// <summary>Runs one step of a task's shutdown. A failure is only logged, so that the remaining steps still run.</summary>
+    /// <summary>
+    /// Runs one step of a task's shutdown. A failure is only logged, so that the remaining steps still run.
+    /// </summary>
     protected async Task RunShutdownStepAsync(string what, Func<Task> work)
     {
         try

@@ -8,7 +8,8 @@ internal static class TaskRunners
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public static IJob Create(TaskSetup setup)
     {
-        var plugin = ConnectorSettings.GetConnectorPlugin(setup.Connector, setup.ConnectorSettings, setup.Parts.Plugins);
+        var plugin = ConnectorSettings.GetConnectorPlugin(
+            setup.Connector, setup.ConnectorSettings, setup.Parts.Plugins);
         if (plugin.Kind != PluginKind.Source)
         {
             return new SinkTaskRunner(setup, plugin.Create<SinkConnector>());

@@ -9,25 +9,34 @@ namespace Milena.Connect.Runtime;
 /// <param name="ConnectorSettings">As the user gave them, with references to secrets resolved.</param>
 /// <param name="Settings">The settings that the connector gave to this task. They override the connector's own.</param>
 internal sealed record TaskSetup(
-    string Connector, int Index, IReadOnlyDictionary<string, string?> ConnectorSettings, IReadOnlyDictionary<string, string?> Settings,
+    string Connector,
+    int Index,
+    IReadOnlyDictionary<string, string?> ConnectorSettings,
+    IReadOnlyDictionary<string, string?> Settings,
     WorkerDependencies Parts)
 {
-    /// <summary>The version of the task set to which this task belongs: <see cref="ConnectorConfig.TasksVersion"/>.</summary>
+    /// <summary>
+    /// The version of the task set to which this task belongs: <see cref="ConnectorConfig.TasksVersion"/>.
+    /// </summary>
     public long Version { get; init; }
 
     /// <summary>The connector's settings, overridden by those of this task.</summary>
     public IReadOnlyDictionary<string, string?> AllSettings { get; } =
-        ConnectorSettings.Concat(Settings).GroupBy(setting => setting.Key).ToDictionary(group => group.Key, group => group.Last().Value);
+        ConnectorSettings.Concat(Settings)
+            .GroupBy(setting => setting.Key)
+            .ToDictionary(group => group.Key, group => group.Last().Value);
 }
 
 /// <summary>What all tasks of a worker share.</summary>
 /// <param name="WorkerSettings">Defaults for connectors, such as <c>key.converter</c>.</param>
 /// <param name="Resolve">Puts the secrets of configuration providers into settings.</param>
 /// <param name="Tell">
-/// Sets a note in the status, given connector, task, subject and sentence: see <see cref="IPluginContext.ReportStatus"/>. The task is null
-/// for the connector itself.
+/// Sets a note in the status, given connector, task, subject and sentence: see
+/// <see cref="IPluginContext.ReportStatus"/>. The task is null for the connector itself.
 /// </param>
-/// <param name="UseTopic">Called with a connector and each topic that it reads or writes: <c>GET /connectors/{name}/topics</c> shows them.</param>
+/// <param name="UseTopic">
+/// Called with a connector and each topic that it reads or writes: <c>GET /connectors/{name}/topics</c> shows them.
+/// </param>
 internal sealed record WorkerDependencies(
     MilenaClient Client,
     Schemas.ISchemaRegistry? Schemas,
@@ -40,7 +49,9 @@ internal sealed record WorkerDependencies(
     ILoggerFactory Logs,
     TimeProvider Time)
 {
-    /// <summary>Keeps tasks of earlier task sets from writing. Null if there is no group of workers, as in a preview.</summary>
+    /// <summary>
+    /// Keeps tasks of earlier task sets from writing. Null if there is no group of workers, as in a preview.
+    /// </summary>
     public TaskFence? Fence { get; init; }
 
     /// <summary>Null where no status is kept, as in a preview.</summary>

@@ -7,8 +7,8 @@ using Milena.Model;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Creates the topics that a source writes to, according to its <c>topic.creation.*</c> settings. Without these, the brokers create the topics
-/// with their own defaults.
+/// Creates the topics that a source writes to, according to its <c>topic.creation.*</c> settings. Without these, the
+/// brokers create the topics with their own defaults.
 /// </summary>
 internal sealed class TopicCreation
 {
@@ -29,11 +29,13 @@ internal sealed class TopicCreation
     private readonly HashSet<string> _existingTopics = [];
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    public TopicCreation(AdminClient admin, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> worker)
+    public TopicCreation(
+        AdminClient admin, IReadOnlyDictionary<string, string?> settings, IReadOnlyDictionary<string, string?> worker)
     {
         _admin = admin;
         var creationSettings = settings.Under(Prefix);
-        var isDisabled = "false".Equals(worker.GetValueOrDefault("topic.creation.enable"), StringComparison.OrdinalIgnoreCase);
+        var isDisabled = "false".Equals(
+            worker.GetValueOrDefault("topic.creation.enable"), StringComparison.OrdinalIgnoreCase);
         if (creationSettings.Count == 0 || isDisabled)
         {
             return;
@@ -52,7 +54,8 @@ internal sealed class TopicCreation
         foreach (var name in creationSettings.ListOf(Groups).Where(name => name != DefaultGroup).Append(DefaultGroup))
         {
             var group = creationSettings.Under($"{name}.");
-            var configs = group.Where(pair => pair.Key is not (Partitions or Replicas or Include or Exclude) && pair.Value is not null)
+            var configs = group.Where(
+                pair => pair.Key is not (Partitions or Replicas or Include or Exclude) && pair.Value is not null)
                 .ToDictionary(pair => pair.Key, pair => pair.Value!);
             var include = name == DefaultGroup ? [new Regex("")] : ReadPatterns(group, name, Include);
             if (include.Count == 0)
@@ -67,7 +70,9 @@ internal sealed class TopicCreation
         }
     }
 
-    /// <summary>The keys of each group. The others of a group are settings of its topics, which the brokers check.</summary>
+    /// <summary>
+    /// The keys of each group. The others of a group are settings of its topics, which the brokers check.
+    /// </summary>
     public static IEnumerable<string> KeysOf(IReadOnlyDictionary<string, string?> settings) =>
         from name in settings.ListOf(Prefix + Groups).Append(DefaultGroup)
         from key in new[] { Partitions, Replicas, Include, Exclude, "*" }
@@ -98,14 +103,19 @@ internal sealed class TopicCreation
             return number;
         }
 
-        throw new ConfigException($"{Prefix}{group}.{name}", text, "Write a number of at least 1, or -1 for the brokers' default");
+        throw new ConfigException(
+            $"{Prefix}{group}.{name}", text, "Write a number of at least 1, or -1 for the brokers' default");
     }
 
     private static List<Regex> ReadPatterns(Dictionary<string, string?> group, string name, string setting)
     {
         try
         {
-            return [.. group.ListOf(setting).Select(pattern => new Regex($"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout))];
+            return
+            [
+                .. group.ListOf(setting)
+                    .Select(pattern => new Regex($"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout)),
+            ];
         }
         catch (ArgumentException e)
         {
@@ -137,7 +147,8 @@ internal sealed class TopicCreation
         _existingTopics.Add(topic);
     }
 
-    private sealed record Group(List<Regex> Include, List<Regex> Exclude, int Partitions, int Replicas, Dictionary<string, string> Configs)
+    private sealed record Group(
+        List<Regex> Include, List<Regex> Exclude, int Partitions, int Replicas, Dictionary<string, string> Configs)
     {
         public bool Matches(string topic) =>
             Include.Exists(regex => regex.IsMatch(topic)) && !Exclude.Exists(regex => regex.IsMatch(topic));

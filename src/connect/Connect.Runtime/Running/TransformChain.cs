@@ -11,7 +11,9 @@ internal sealed class TransformChain : IDisposable
 
     private readonly List<Step> _steps = [];
 
-    /// <exception cref="ConfigException">A transform or a predicate is unknown, or a setting of it is wrong.</exception>
+    /// <exception cref="ConfigException">
+    /// A transform or a predicate is unknown, or a setting of it is wrong.
+    /// </exception>
     public TransformChain(PluginCatalog plugins, IReadOnlyDictionary<string, string?> settings)
     {
         foreach (var name in settings.ListOf(ConnectorSettings.Transforms))
@@ -61,7 +63,8 @@ internal sealed class TransformChain : IDisposable
     public void Dispose() => _steps.ForEach(step => step.Transform.Dispose());
 
     /// <exception cref="ConfigException">The transform is unknown, or a setting of it is wrong.</exception>
-    public static Transform CreateTransform(PluginCatalog plugins, IReadOnlyDictionary<string, string?> settings, string name)
+    public static Transform CreateTransform(
+        PluginCatalog plugins, IReadOnlyDictionary<string, string?> settings, string name)
     {
         var prefix = $"{ConnectorSettings.Transforms}.{name}.";
         var stepSettings = settings.Under(prefix);
@@ -71,7 +74,8 @@ internal sealed class TransformChain : IDisposable
     }
 
     /// <exception cref="ConfigException">The predicate is unknown, or a setting of it is wrong.</exception>
-    public static Predicate CreatePredicate(PluginCatalog plugins, IReadOnlyDictionary<string, string?> settings, string name)
+    public static Predicate CreatePredicate(
+        PluginCatalog plugins, IReadOnlyDictionary<string, string?> settings, string name)
     {
         var prefix = $"{ConnectorSettings.Predicates}.{name}.";
         var stepSettings = settings.Under(prefix);
@@ -90,13 +94,16 @@ internal sealed class TransformChain : IDisposable
         if (alias is not null && !declaredAliases.Contains(alias))
         {
             throw new ConfigException(
-                setting, alias, $"it must be one of those that '{ConnectorSettings.Predicates}' names: {string.Join(", ", declaredAliases)}");
+                setting,
+                alias,
+                $"it must be one of those that '{ConnectorSettings.Predicates}' names: {string.Join(", ", declaredAliases)}");
         }
 
         return alias;
     }
 
-    private static T CreatePlugin<T>(PluginCatalog plugins, PluginKind kind, Dictionary<string, string?> stepSettings, string prefix)
+    private static T CreatePlugin<T>(
+        PluginCatalog plugins, PluginKind kind, Dictionary<string, string?> stepSettings, string prefix)
         where T : class
     {
         var className = stepSettings.GetValueOrDefault(Type)

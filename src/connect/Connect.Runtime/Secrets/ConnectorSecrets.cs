@@ -6,21 +6,33 @@ using Milena.Settings;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The secrets among one connector's settings: what <see cref="Redactor"/> recognizes, and what its plug-ins define as passwords.</summary>
+/// <summary>
+/// The secrets among one connector's settings: what <see cref="Redactor"/> recognizes, and what its plug-ins define as
+/// passwords.
+/// </summary>
 /// <param name="settings">As the user gave them.</param>
 internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
 {
-    private readonly HashSet<string> _passwordSettings = [.. settings.Keys.SelectMany(name => FindPasswordSettings(name, settings, parts.Plugins))];
+    private readonly HashSet<string> _passwordSettings =
+        [.. settings.Keys.SelectMany(name => FindPasswordSettings(name, settings, parts.Plugins))];
 
-    public bool IsSecret(string name, string? value) => Redactor.IsSecret(name, value, _passwordSettings.Contains(name));
+    public bool IsSecret(string name, string? value) =>
+        Redactor.IsSecret(name, value, _passwordSettings.Contains(name));
 
-    /// <summary>A redactor for these secrets, those of the worker's converters, and all that configuration providers put in.</summary>
+    /// <summary>
+    /// A redactor for these secrets, those of the worker's converters, and all that configuration providers put in.
+    /// </summary>
     /// <exception cref="ConfigException">A provider's secret is missing.</exception>
     public Redactor CreateRedactor()
     {
-        var references = settings.Values.SelectMany(value => Reference().Matches(value ?? "")).Select(match => match.Value).Distinct();
-        var providerSecrets = parts.Resolve(references.ToDictionary(text => text, string? (text) => text)).Where(pair => pair.Key != pair.Value);
-        var secretSettings = settings.Concat(parts.WorkerSettings).Where(setting => IsSecret(setting.Key, setting.Value)).ToList();
+        var references = settings.Values.SelectMany(value => Reference().Matches(value ?? ""))
+            .Select(match => match.Value)
+            .Distinct();
+        var providerSecrets = parts.Resolve(references.ToDictionary(text => text, string? (text) => text))
+            .Where(pair => pair.Key != pair.Value);
+        var secretSettings = settings.Concat(parts.WorkerSettings)
+            .Where(setting => IsSecret(setting.Key, setting.Value))
+            .ToList();
         var redactor = new Redactor();
         foreach (var (_, secret) in secretSettings.Concat(providerSecrets))
         {
@@ -43,14 +55,17 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
     }
 
     /// <returns>Empty unless the setting names a plug-in's class.</returns>
-    private static List<string> FindPasswordSettings(string setting, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    private static List<string> FindPasswordSettings(
+        string setting, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         if (PluginSettings.PrefixOf(setting) is not { } prefix || settings[setting] is not { } name)
         {
             return [];
         }
 
-        var versionSetting = prefix.Length == 0 ? ConnectorSettings.PluginVersion : prefix + ConnectorSettings.VersionOfPlugin;
+        var versionSetting = prefix.Length == 0
+            ? ConnectorSettings.PluginVersion
+            : prefix + ConnectorSettings.VersionOfPlugin;
         var version = settings.GetValueOrDefault(versionSetting);
         try
         {
@@ -72,7 +87,8 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
         }
         catch (ConfigException)
         {
-            // The plug-in cannot be used on this worker. That must not fail a request for the settings of all connectors.
+            // The plug-in cannot be used on this worker. That must not fail a request for the settings of all
+            // connectors.
             return [];
         }
     }

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Takes secrets out of log lines. A line that had one loses its structured fields, because they hold it too.</summary>
+/// <summary>
+/// Takes secrets out of log lines. A line that had one loses its structured fields, because they hold it too.
+/// </summary>
 internal sealed class RedactingLogger(ILogger lines, Func<string, string> hide) : ILogger
 {
     public IDisposable? BeginScope<TState>(TState state)
@@ -10,7 +12,12 @@ internal sealed class RedactingLogger(ILogger lines, Func<string, string> hide) 
 
     public bool IsEnabled(LogLevel logLevel) => lines.IsEnabled(logLevel);
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter)
     {
         if (!IsEnabled(logLevel))
         {

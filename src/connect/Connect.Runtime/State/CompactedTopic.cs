@@ -5,16 +5,26 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A compacted topic that every worker reads in full and writes to. Records that cannot be applied are skipped. Thread-safe.</summary>
+/// <summary>
+/// A compacted topic that every worker reads in full and writes to. Records that cannot be applied are skipped.
+/// Thread-safe.
+/// </summary>
 internal sealed partial class CompactedTopic : IStateLog
 {
     private readonly SharedTopic _topic;
 
     /// <param name="partitions">How many a new topic gets.</param>
-    /// <param name="apply">Called for every committed record in the order of its partition, by one thread at a time.</param>
+    /// <param name="apply">
+    /// Called for every committed record in the order of its partition, by one thread at a time.
+    /// </param>
     /// <param name="changed">Called after records were applied.</param>
     public CompactedTopic(
-        MilenaClient client, string topic, int partitions, Action<ConsumedRecord<string, byte[]>> apply, Action? changed, ILogger logger)
+        MilenaClient client,
+        string topic,
+        int partitions,
+        Action<ConsumedRecord<string, byte[]>> apply,
+        Action? changed,
+        ILogger logger)
     {
         var followOptions = new FollowOptions<string>(topic, ApplyOrSkip)
         {
@@ -47,9 +57,11 @@ internal sealed partial class CompactedTopic : IStateLog
 
     /// <inheritdoc/>
     /// <exception cref="ClientException">The cluster does not take them.</exception>
-    public async Task<long> WriteAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
+    public async Task<long> WriteAsync(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {
-        var positions = await Task.WhenAll(records.Select(record => _topic.SendAsync(record.Key, record.Value, null, cancellation)));
+        var positions = await Task.WhenAll(
+            records.Select(record => _topic.SendAsync(record.Key, record.Value, null, cancellation)));
         foreach (var position in positions)
         {
             await _topic.WaitAsync(position.Partition, position.Offset, cancellation);
@@ -60,7 +72,8 @@ internal sealed partial class CompactedTopic : IStateLog
 
     public ValueTask DisposeAsync() => _topic.DisposeAsync();
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The worker cannot read its topic {Topic}, and tries again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The worker cannot read its topic {Topic}, and tries again: {Reason}")]
     private static partial void NotRead(ILogger log, string topic, string reason);
 
     [LoggerMessage(
@@ -68,6 +81,7 @@ internal sealed partial class CompactedTopic : IStateLog
         Message = "The topic {Topic} has lost records that this worker has read. Restart the worker, and check its connectors and their offsets")]
     private static partial void Truncated(ILogger log, string topic);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The record at offset {Offset} of {Partition} is left out: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The record at offset {Offset} of {Partition} is left out: {Reason}")]
     private static partial void LeftOut(ILogger log, TopicPartition partition, long offset, string reason);
 }

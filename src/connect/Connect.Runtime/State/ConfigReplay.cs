@@ -5,7 +5,10 @@ using Milena.Client;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Builds the configurations from their topic. It uses the record format of Kafka's worker, so an existing topic can be reused.</summary>
+/// <summary>
+/// Builds the configurations from their topic. It uses the record format of Kafka's worker, so an existing topic can be
+/// reused.
+/// </summary>
 /// <remarks>
 /// <code>
 /// Key                      Value
@@ -34,7 +37,9 @@ internal sealed class ConfigReplay
 
     private readonly Dictionary<string, TargetState> _targets = [];
 
-    /// <summary>Kept after their connector is deleted, because its tasks may still run when a new connector has the same name.</summary>
+    /// <summary>
+    /// Kept after their connector is deleted, because its tasks may still run when a new connector has the same name.
+    /// </summary>
     private readonly Dictionary<string, (int Tasks, long Version)> _fencings = [];
     private readonly Dictionary<string, SortedDictionary<int, ImmutableSortedDictionary<string, string?>>> _uncommitted = [];
     private volatile ImmutableSortedDictionary<string, ConnectorConfig> _connectors =
@@ -46,14 +51,16 @@ internal sealed class ConfigReplay
     public event Action<RestartRequest>? RestartRequested;
 
     /// <summary>
-    /// Called with a logger and the level that a user has set for all workers. Requests from before this worker started are ignored.
+    /// Called with a logger and the level that a user has set for all workers. Requests from before this worker started
+    /// are ignored.
     /// </summary>
     public event Action<string, LogLevel>? LogLevelRequested;
 
     /// <summary>False while the topic's old records are read.</summary>
     public bool IsLive { get; set; }
 
-    public static KeyValuePair<string, byte[]?> CreateConnectorRecord(string name, IReadOnlyDictionary<string, string?>? settings)
+    public static KeyValuePair<string, byte[]?> CreateConnectorRecord(
+        string name, IReadOnlyDictionary<string, string?>? settings)
     {
         if (settings is null)
         {
@@ -80,9 +87,11 @@ internal sealed class ConfigReplay
     }
 
     /// <summary>
-    /// The records that give a connector new tasks. Surplus task records stay in the topic, as in Kafka; the commit record excludes them.
+    /// The records that give a connector new tasks. Surplus task records stay in the topic, as in Kafka; the commit
+    /// record excludes them.
     /// </summary>
-    public static IReadOnlyList<KeyValuePair<string, byte[]?>> CreateTaskRecords(string name, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks)
+    public static IReadOnlyList<KeyValuePair<string, byte[]?>> CreateTaskRecords(
+        string name, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks)
     {
         var taskRecords = tasks.Select(
             (settings, index) => CreateRecord($"{TaskPrefix}{name}-{index}", json => WriteProperties(json, settings)));
@@ -105,7 +114,9 @@ internal sealed class ConfigReplay
 
     /// <summary>The record that says that all tasks before a task set are fenced.</summary>
     /// <param name="tasks">The number of tasks in the set.</param>
-    /// <param name="version">The <see cref="ConnectorConfig.TasksVersion"/> of the set. Kafka's workers do not write it.</param>
+    /// <param name="version">
+    /// The <see cref="ConnectorConfig.TasksVersion"/> of the set. Kafka's workers do not write it.
+    /// </param>
     public static KeyValuePair<string, byte[]?> CreateFencingRecord(string name, int tasks, long version) =>
         CreateRecord(FencingPrefix + name, json =>
         {
@@ -164,7 +175,8 @@ internal sealed class ConfigReplay
 
     private static ImmutableSortedDictionary<string, string?> ReadProperties(JsonElement value) =>
         value.GetProperty("properties").EnumerateObject()
-            .ToImmutableSortedDictionary(property => property.Name, property => property.Value.GetString(), StringComparer.Ordinal);
+            .ToImmutableSortedDictionary(
+                property => property.Name, property => property.Value.GetString(), StringComparer.Ordinal);
 
     private void DispatchRequest(string key, JsonElement request)
     {
@@ -199,7 +211,9 @@ internal sealed class ConfigReplay
         }
 
         var tasks = GetOrCreateUncommittedTasks(taskId[..dash]);
-        tasks[index] = value is { } settings ? ReadProperties(settings) : ImmutableSortedDictionary<string, string?>.Empty;
+        tasks[index] = value is { } settings
+            ? ReadProperties(settings)
+            : ImmutableSortedDictionary<string, string?>.Empty;
     }
 
     private SortedDictionary<int, ImmutableSortedDictionary<string, string?>> GetOrCreateUncommittedTasks(string name)
@@ -224,7 +238,8 @@ internal sealed class ConfigReplay
         }
 
         var old = _connectors.GetValueOrDefault(name);
-        var connector = (old ?? CreateEmptyConnector(name)) with { Settings = ReadProperties(settings), Version = offset };
+        var connector =
+            (old ?? CreateEmptyConnector(name)) with { Settings = ReadProperties(settings), Version = offset };
         if (old is null)
         {
             connector = connector with { AsCreated = connector };
@@ -236,7 +251,8 @@ internal sealed class ConfigReplay
     private ConnectorConfig CreateEmptyConnector(string name)
     {
         var (fencedTasks, fencedVersion) = _fencings.GetValueOrDefault(name, (0, -1));
-        return new ConnectorConfig(name, ImmutableSortedDictionary<string, string?>.Empty, _targets.GetValueOrDefault(name), [])
+        return new ConnectorConfig(
+            name, ImmutableSortedDictionary<string, string?>.Empty, _targets.GetValueOrDefault(name), [])
         {
             FencedTasks = fencedTasks,
             FencedVersion = fencedVersion,
@@ -287,7 +303,8 @@ internal sealed class ConfigReplay
             return;
         }
 
-        // Compaction may have removed a task's settings in favour of a change that was never committed. The connector then divides its work again.
+        // Compaction may have removed a task's settings in favour of a change that was never committed. The connector
+        // then divides its work again.
         var isComplete = Enumerable.Range(0, count).All(tasks.ContainsKey);
         var committedTasks = isComplete ? tasks.Values.Take(count) : [];
         _connectors = _connectors.SetItem(name, connector with { Tasks = [.. committedTasks], TasksVersion = offset });

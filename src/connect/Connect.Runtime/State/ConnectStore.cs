@@ -6,12 +6,16 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The shared state of a group of workers: configurations, offsets and statuses, each in a topic. Reads are served from memory.</summary>
+/// <summary>
+/// The shared state of a group of workers: configurations, offsets and statuses, each in a topic. Reads are served from
+/// memory.
+/// </summary>
 /// <remarks>
 /// The topics are created with the first connector. Until then the state is empty, and nothing is read.
 /// A standalone worker has no topics: its offsets are in a file, and the rest is in memory alone.
 /// </remarks>
-internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, ILogger logger) : ISourceOffsets, IAsyncDisposable
+internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, ILogger logger)
+    : ISourceOffsets, IAsyncDisposable
 {
     private const int StatusPartitions = 5;
 
@@ -45,15 +49,21 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         remove => _configs.LogLevelRequested -= value;
     }
 
-    /// <summary>Completes when this worker has applied the next configurations or statuses, whichever worker has written them.</summary>
+    /// <summary>
+    /// Completes when this worker has applied the next configurations or statuses, whichever worker has written them.
+    /// </summary>
     public Task NextStatusChange() => _statusChanges.Next();
 
-    /// <summary>Completes when a task of this worker has committed, or this worker has applied offsets of any worker's sources.</summary>
+    /// <summary>
+    /// Completes when a task of this worker has committed, or this worker has applied offsets of any worker's sources.
+    /// </summary>
     public Task NextCommit() => _commits.Next();
 
     public void NotifyCommitted() => _commits.Notify();
 
-    /// <summary>Creates the missing topics, and reads all of them. Retries for as long as the cluster does not respond.</summary>
+    /// <summary>
+    /// Creates the missing topics, and reads all of them. Retries for as long as the cluster does not respond.
+    /// </summary>
     public Task OpenAsync(CancellationToken cancellation) => GetOrOpenTopicsAsync().WaitAsync(cancellation);
 
     /// <summary>Reads the topics if they exist.</summary>
@@ -90,14 +100,16 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
 
     /// <summary>Writes configurations: see the methods of <see cref="ConfigReplay"/>.</summary>
     /// <returns>The offset of the last record; -1 where it is not known.</returns>
-    public async Task<long> WriteConfigsAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
+    public async Task<long> WriteConfigsAsync(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {
         var topics = await GetOrOpenTopicsAsync();
         return await topics.Configs.WriteAsync(records, cancellation);
     }
 
     /// <summary>Writes statuses: see the methods of <see cref="StatusReplay"/>.</summary>
-    public async Task WriteStatusesAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
+    public async Task WriteStatusesAsync(
+        IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {
         if (records.Count > 0)
         {
@@ -120,7 +132,8 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     }
 
     public async Task WriteAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
         var topics = await GetOrOpenTopicsAsync();
@@ -128,7 +141,8 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
     }
 
     public async ValueTask<OffsetRecords> RecordsOfAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
         var topics = await GetOrOpenTopicsAsync();
@@ -156,7 +170,9 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         _stopping.Dispose();
     }
 
-    /// <summary>The first caller opens the topics for all callers. Its cancellation does not affect the others.</summary>
+    /// <summary>
+    /// The first caller opens the topics for all callers. Its cancellation does not affect the others.
+    /// </summary>
     /// <remarks>After a failure, the next caller tries again.</remarks>
     private Task<Topics> GetOrOpenTopicsAsync()
     {
@@ -176,14 +192,18 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
         if (_offsetFile is not null)
         {
             _configs.IsLive = true;
-            return new Topics(new MemoryLog(_configs.Apply, NotifyConfigsChanged), _offsetFile, new MemoryLog(_statuses.Apply, _statusChanges.Notify));
+            return new Topics(
+                new MemoryLog(_configs.Apply, NotifyConfigsChanged),
+                _offsetFile,
+                new MemoryLog(_statuses.Apply, _statusChanges.Notify));
         }
 
         var offsets = new OffsetTopic(client, options.OffsetTopic, logger, NotifyCommitted);
         var topics = new Topics(
             new CompactedTopic(client, options.ConfigTopic, 1, _configs.Apply, NotifyConfigsChanged, logger),
             offsets,
-            new CompactedTopic(client, options.StatusTopic, StatusPartitions, _statuses.Apply, _statusChanges.Notify, logger));
+            new CompactedTopic(
+                client, options.StatusTopic, StatusPartitions, _statuses.Apply, _statusChanges.Notify, logger));
         try
         {
             // Create the config topic last, because other workers check only whether this one exists.

@@ -28,7 +28,8 @@ internal sealed record ConnectorConfig(
     public long TasksVersion { get; init; }
 
     /// <summary>
-    /// The <see cref="TasksVersion"/> whose tasks may write in transactions, because all earlier tasks are fenced. -1 while there is none.
+    /// The <see cref="TasksVersion"/> whose tasks may write in transactions, because all earlier tasks are fenced. -1
+    /// while there is none.
     /// </summary>
     public long FencedVersion { get; init; } = -1;
 
@@ -45,6 +46,8 @@ internal sealed record ConnectorConfig(
 /// <summary>A user's request to restart a connector.</summary>
 internal sealed record RestartRequest(string Connector, bool IncludeTasks, bool OnlyFailed)
 {
-    /// <summary>The task to restart; null for no single task. Kafka's workers ignore this field, and restart all tasks.</summary>
+    /// <summary>
+    /// The task to restart; null for no single task. Kafka's workers ignore this field, and restart all tasks.
+    /// </summary>
     public int? Task { get; init; }
 }

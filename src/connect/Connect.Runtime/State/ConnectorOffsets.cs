@@ -2,10 +2,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The offsets of one connector: in its own topic if its settings name one, otherwise in the workers' offsets topic.</summary>
+/// <summary>
+/// The offsets of one connector: in its own topic if its settings name one, otherwise in the workers' offsets topic.
+/// </summary>
 /// <remarks>
-/// An offset missing from its own topic is looked up in the workers' topic, so that a connector that switches to its own topic
-/// continues where it was.
+/// An offset missing from its own topic is looked up in the workers' topic, so that a connector that switches to its
+/// own topic continues where it was.
 /// </remarks>
 internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
 {
@@ -28,7 +30,8 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
         string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
     {
-        if (_connectorTopic is not null && await _connectorTopic.FindAsync(connector, partition, cancellation) is { } offset)
+        if (_connectorTopic is not null
+            && await _connectorTopic.FindAsync(connector, partition, cancellation) is { } offset)
         {
             return offset;
         }
@@ -45,15 +48,19 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
         }
 
         var connectorOffsets = await _connectorTopic.ListAsync(connector, cancellation);
-        return [.. connectorOffsets.Concat(workerOffsets).DistinctBy(offset => SourceMap.ToCanonicalText(offset.Partition))];
+        return
+        [
+            .. connectorOffsets.Concat(workerOffsets).DistinctBy(offset => SourceMap.ToCanonicalText(offset.Partition)),
+        ];
     }
 
     public async Task WriteAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
-        // Write to the workers' topic too, because the connector may later run without its own. Write there first, because a deleted offset must
-        // not reappear from there.
+        // Write to the workers' topic too, because the connector may later run without its own. Write there first,
+        // because a deleted offset must not reappear from there.
         await _workerOffsets.WriteAsync(connector, offsets, cancellation);
         if (_connectorTopic is not null)
         {
@@ -62,15 +69,18 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     }
 
     /// <summary>
-    /// Copies offsets that a transaction wrote to the connector's own topic into the workers' topic. Does nothing without an own topic.
+    /// Copies offsets that a transaction wrote to the connector's own topic into the workers' topic. Does nothing
+    /// without an own topic.
     /// </summary>
     public Task CopyAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation) =>
         _connectorTopic is null ? Task.CompletedTask : _workerOffsets.WriteAsync(connector, offsets, cancellation);
 
     public ValueTask<OffsetRecords> RecordsOfAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation) =>
         (_connectorTopic ?? _workerOffsets).RecordsOfAsync(connector, offsets, cancellation);
 

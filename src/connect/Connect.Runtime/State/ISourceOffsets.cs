@@ -13,12 +13,14 @@ internal interface ISourceOffsets
 
     /// <summary>Completes when the offsets are stored. A null value deletes a partition's offset.</summary>
     Task WriteAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation);
 
     /// <summary>The records that store offsets, for a caller that writes them in a transaction of its own.</summary>
     ValueTask<OffsetRecords> RecordsOfAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation);
 }
 

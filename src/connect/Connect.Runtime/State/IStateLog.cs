@@ -9,7 +9,9 @@ internal interface IStateLog : IAsyncDisposable
     /// <summary>Completes when all records that were written before the call are applied.</summary>
     Task CatchUpAsync(CancellationToken cancellation);
 
-    /// <summary>Writes records, and completes when this worker has applied them. A value of null deletes a key.</summary>
+    /// <summary>
+    /// Writes records, and completes when this worker has applied them. A value of null deletes a key.
+    /// </summary>
     /// <returns>The offset of the last record; -1 if it is not known.</returns>
     Task<long> WriteAsync(IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation);
 }

@@ -4,7 +4,10 @@ using System.Numerics;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A <c>HashMap&lt;byte[], byte[]&gt;</c> in Java's object serialization, in which Kafka's standalone worker keeps its offsets.</summary>
+/// <summary>
+/// A <c>HashMap&lt;byte[], byte[]&gt;</c> in Java's object serialization, in which Kafka's standalone worker keeps its
+/// offsets.
+/// </summary>
 /// <remarks>
 /// All numbers are big-endian:
 /// <code>
@@ -27,7 +30,9 @@ internal static class JavaMap
     private const byte NewArray = 0x75;
     private const byte End = 0x78;
 
-    /// <summary>The handle of the class <c>byte[]</c>. The map's class and the map come before it, and the arrays after it.</summary>
+    /// <summary>
+    /// The handle of the class <c>byte[]</c>. The map's class and the map come before it, and the arrays after it.
+    /// </summary>
     private const int ArrayClassHandle = 0x7E0002;
 
     private const int MinBuckets = 16;
@@ -145,7 +150,8 @@ internal static class JavaMap
         return arrays[^1];
     }
 
-    private static int ReadInt32(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(ReadBytes(ref bytes, sizeof(int)));
+    private static int ReadInt32(ref ReadOnlySpan<byte> bytes) =>
+        BinaryPrimitives.ReadInt32BigEndian(ReadBytes(ref bytes, sizeof(int)));
 
     private static void ExpectBytes(ref ReadOnlySpan<byte> bytes, scoped ReadOnlySpan<byte> expected)
     {

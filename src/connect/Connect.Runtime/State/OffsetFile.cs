@@ -5,8 +5,13 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The offsets of a standalone worker's sources, in the file format of Kafka's standalone worker. Thread-safe.</summary>
-/// <remarks>Each change writes a new file, renames it over the old one, and syncs both it and the folder. A crash leaves one of the two.</remarks>
+/// <summary>
+/// The offsets of a standalone worker's sources, in the file format of Kafka's standalone worker. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Each change writes a new file, renames it over the old one, and syncs both it and the folder. A crash leaves one of
+/// the two.
+/// </remarks>
 internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
 {
     public const string Setting = "offset.storage.file.filename";
@@ -28,7 +33,9 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
         _lockFile = new FileStream($"{_path}.lock", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
     }
 
-    /// <exception cref="ConfigException">The file is damaged, cannot be written, or is in use by another worker.</exception>
+    /// <exception cref="ConfigException">
+    /// The file is damaged, cannot be written, or is in use by another worker.
+    /// </exception>
     public static OffsetFile Open(string path)
     {
         OffsetFile? file = null;
@@ -38,8 +45,10 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
             file.LoadOffsets();
             return file;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidOperationException
-            or ArgumentException or IndexOutOfRangeException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or FormatException or JsonException
+                or InvalidOperationException
+                or ArgumentException or IndexOutOfRangeException)
         {
             file?._lockFile.Dispose();
             throw new ConfigException($"The file {path} ({Setting}) cannot be used: {e.Message}", e);
@@ -47,15 +56,19 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
     }
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
-        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(_offsets.Find(connector, partition));
+        string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+            new(_offsets.Find(connector, partition));
 
     public Task<IReadOnlyList<SourceOffset>> ListAsync(string connector, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<SourceOffset>>([.. _offsets.ListOffsets(connector)]);
 
     /// <inheritdoc/>
-    /// <exception cref="IOException">The file cannot be written or synced. The worker keeps the offsets that it had.</exception>
+    /// <exception cref="IOException">
+    /// The file cannot be written or synced. The worker keeps the offsets that it had.
+    /// </exception>
     public Task WriteAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
         lock (_writeLock)
@@ -82,8 +95,10 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
     }
 
     public ValueTask<OffsetRecords> RecordsOfAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
-        CancellationToken cancellation) => throw new ConnectException("Offsets in a file cannot be part of a transaction.");
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        CancellationToken cancellation) =>
+            throw new ConnectException("Offsets in a file cannot be part of a transaction.");
 
     public ValueTask DisposeAsync()
     {

@@ -6,7 +6,8 @@ using Milena.Client;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// A source partition or offset: a map from names to numbers, strings, booleans and null. The order of members does not affect equality.
+/// A source partition or offset: a map from names to numbers, strings, booleans and null. The order of members does not
+/// affect equality.
 /// </summary>
 internal static class SourceMap
 {
@@ -15,9 +16,11 @@ internal static class SourceMap
         System.Text.Encoding.UTF8.GetString(StateJson.WriteValue(json => Write(json, map)));
 
     /// <param name="keepsFractions">
-    /// Whether 5.0 is written so that it is read back as a floating-point number. False for partitions, which are compared as strings.
+    /// Whether 5.0 is written so that it is read back as a floating-point number. False for partitions, which are
+    /// compared as strings.
     /// </param>
-    public static void Write(Utf8JsonWriter json, IReadOnlyDictionary<string, object?>? map, bool keepsFractions = false)
+    public static void Write(
+        Utf8JsonWriter json, IReadOnlyDictionary<string, object?>? map, bool keepsFractions = false)
     {
         if (map is null)
         {
@@ -61,7 +64,8 @@ internal static class SourceMap
         JsonValueKind.Null => null,
         JsonValueKind.Object =>
             json.EnumerateObject()
-                .ToImmutableSortedDictionary(property => property.Name, property => ReadScalar(property.Value), StringComparer.Ordinal),
+                .ToImmutableSortedDictionary(
+                    property => property.Name, property => ReadScalar(property.Value), StringComparer.Ordinal),
         _ => throw new FormatException("A source partition or offset must be a JSON object."),
     };
 
@@ -98,15 +102,18 @@ internal sealed class OffsetReplay
     private volatile ImmutableDictionary<string, ImmutableSortedDictionary<string, SourceOffset>> _byConnector =
         ImmutableDictionary<string, ImmutableSortedDictionary<string, SourceOffset>>.Empty;
 
-    public IReadOnlyDictionary<string, object?>? Find(string connector, IReadOnlyDictionary<string, object?> partition) =>
+    public IReadOnlyDictionary<string, object?>? Find(
+        string connector, IReadOnlyDictionary<string, object?> partition) =>
         FindEntry(connector, partition)?.Offset;
 
-    public IEnumerable<SourceOffset> ListOffsets(string connector) => _byConnector.GetValueOrDefault(connector)?.Values ?? [];
+    public IEnumerable<SourceOffset> ListOffsets(string connector) =>
+        _byConnector.GetValueOrDefault(connector)?.Values ?? [];
 
     public KeyValuePair<string, byte[]?> CreateRecord(
         string connector, IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
-        // Reuse the existing key: another worker may have written its members in another order, and compaction keeps one record for each spelling.
+        // Reuse the existing key: another worker may have written its members in another order, and compaction keeps
+        // one record for each spelling.
         var key = FindEntry(connector, partition)?.Key ?? FormatKey(connector, partition);
         if (offset is null)
         {
@@ -125,7 +132,8 @@ internal sealed class OffsetReplay
         var partition = SourceMap.Read(key.RootElement[1]) ?? ImmutableSortedDictionary<string, object?>.Empty;
         using var value = recordValue is null ? null : JsonDocument.Parse(recordValue);
         var offset = value is null ? null : SourceMap.Read(value.RootElement);
-        var offsets = _byConnector.GetValueOrDefault(connector) ?? ImmutableSortedDictionary.Create<string, SourceOffset>(StringComparer.Ordinal);
+        var offsets = _byConnector.GetValueOrDefault(connector)
+            ?? ImmutableSortedDictionary.Create<string, SourceOffset>(StringComparer.Ordinal);
         var partitionKey = SourceMap.ToCanonicalText(partition);
         if (offset is null)
         {
@@ -156,4 +164,5 @@ internal sealed class OffsetReplay
 }
 
 /// <param name="Key">The record key, exactly as it is in the topic.</param>
-internal sealed record SourceOffset(IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?> Offset, string Key);
+internal sealed record SourceOffset(
+    IReadOnlyDictionary<string, object?> Partition, IReadOnlyDictionary<string, object?> Offset, string Key);

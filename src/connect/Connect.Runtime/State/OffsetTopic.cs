@@ -40,7 +40,8 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
     }
 
     public async Task WriteAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
         var batch = await RecordsOfAsync(connector, offsets, cancellation);
@@ -48,11 +49,13 @@ internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
     }
 
     public async ValueTask<OffsetRecords> RecordsOfAsync(
-        string connector, IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
+        string connector,
+        IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
         await OpenAsync(cancellation);
-        return new OffsetRecords(_topic, [.. offsets.Select(offset => _offsets.CreateRecord(connector, offset.Key, offset.Value))]);
+        return new OffsetRecords(
+            _topic, [.. offsets.Select(offset => _offsets.CreateRecord(connector, offset.Key, offset.Value))]);
     }
 
     public async ValueTask DisposeAsync()

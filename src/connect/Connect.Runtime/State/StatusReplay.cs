@@ -13,7 +13,8 @@ namespace Milena.Connect.Runtime;
 /// <param name="Notes">What a plug-in tells its user, by subject.</param>
 internal sealed record PluginStatus(string State, string Worker, string? Trace, string? Version)
 {
-    public ImmutableSortedDictionary<string, string> Notes { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
+    public ImmutableSortedDictionary<string, string> Notes { get; init; } =
+        ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>What holds up a job that runs; null if nothing does.</summary>
     public Retrying? Retrying { get; init; }
@@ -28,7 +29,10 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
     public const string Restarting = "RESTARTING";
     public const string Unassigned = "UNASSIGNED";
 
-    /// <summary>Writes the member <c>retrying</c>, which the topic and the REST API have alike. A job that does not run retries nothing.</summary>
+    /// <summary>
+    /// Writes the member <c>retrying</c>, which the topic and the REST API have alike. A job that does not run retries
+    /// nothing.
+    /// </summary>
     public void WriteRetrying(Utf8JsonWriter json)
     {
         if (State == Running && Retrying is { } retrying)
@@ -53,7 +57,9 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
 }
 
 /// <summary>Builds the statuses from their topic, in the record format of Kafka's worker.</summary>
-/// <remarks>Keys: <c>status-connector-NAME</c>, <c>status-task-NAME-INDEX</c>, <c>status-topic-TOPIC:connector-NAME</c>.</remarks>
+/// <remarks>
+/// Keys: <c>status-connector-NAME</c>, <c>status-task-NAME-INDEX</c>, <c>status-topic-TOPIC:connector-NAME</c>.
+/// </remarks>
 internal sealed class StatusReplay
 {
     private const string ConnectorPrefix = "status-connector-";
@@ -67,7 +73,8 @@ internal sealed class StatusReplay
 
     /// <returns>Null where none is known.</returns>
     /// <param name="task">Null for the connector itself.</param>
-    public PluginStatus? Find(string connector, int? task) => _byKey.GetValueOrDefault(FormatStatusKey(connector, task));
+    public PluginStatus? Find(string connector, int? task) =>
+        _byKey.GetValueOrDefault(FormatStatusKey(connector, task));
 
     /// <returns>Records per second; null until the worker that runs the task has measured them.</returns>
     public double? FindRate(JobId task)
@@ -92,19 +99,22 @@ internal sealed class StatusReplay
     }
 
     /// <summary>The topics that a connector has used since it was made or its list was emptied.</summary>
-    public IEnumerable<string> ListTopics(string connector) => _topics.Where(topic => topic.Connector == connector).Select(topic => topic.Topic);
+    public IEnumerable<string> ListTopics(string connector) =>
+        _topics.Where(topic => topic.Connector == connector).Select(topic => topic.Topic);
 
     /// <summary>The indexes of all tasks with a status.</summary>
     public IEnumerable<int> ListTasks(string connector)
     {
         var prefix = $"{TaskPrefix}{connector}-";
         return _byKey.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(key => int.TryParse(key.AsSpan(prefix.Length), out var index) ? index : -1).Where(index => index >= 0);
+            .Select(key => int.TryParse(key.AsSpan(prefix.Length), out var index) ? index : -1)
+            .Where(index => index >= 0);
     }
 
     /// <param name="status">Null deletes the status.</param>
     /// <param name="generation">Kafka's worker uses the status with the newest generation.</param>
-    public static KeyValuePair<string, byte[]?> CreateStatusRecord(string connector, int? task, PluginStatus? status, int generation)
+    public static KeyValuePair<string, byte[]?> CreateStatusRecord(
+        string connector, int? task, PluginStatus? status, int generation)
     {
         var key = FormatStatusKey(connector, task);
         if (status is null)
@@ -135,7 +145,8 @@ internal sealed class StatusReplay
         return new(key, value);
     }
 
-    public static KeyValuePair<string, byte[]?> CreateTopicRecord(string connector, string topic, int task, DateTimeOffset now, bool isUsed = true)
+    public static KeyValuePair<string, byte[]?> CreateTopicRecord(
+        string connector, string topic, int task, DateTimeOffset now, bool isUsed = true)
     {
         var key = $"{TopicPrefix}{topic}{TopicSeparator}{connector}";
         if (!isUsed)
@@ -173,7 +184,8 @@ internal sealed class StatusReplay
         {
             _byKey = _byKey.Remove(key);
         }
-        else if (key.StartsWith(ConnectorPrefix, StringComparison.Ordinal) || key.StartsWith(TaskPrefix, StringComparison.Ordinal))
+        else if (key.StartsWith(ConnectorPrefix, StringComparison.Ordinal)
+            || key.StartsWith(TaskPrefix, StringComparison.Ordinal))
         {
             using var document = JsonDocument.Parse(record.Value);
             _byKey = _byKey.SetItem(key, ReadStatus(document.RootElement));
@@ -210,7 +222,9 @@ internal sealed class StatusReplay
         return status;
     }
 
-    private static string FormatStatusKey(string connector, int? task) => task is { } index ? $"{TaskPrefix}{connector}-{index}" : ConnectorPrefix + connector;
+    private static string FormatStatusKey(string connector, int? task) =>
+        task is { } index ? $"{TaskPrefix}{connector}-{index}" : ConnectorPrefix + connector;
 
-    private static string? FindString(JsonElement value, string name) => value.TryGetProperty(name, out var text) ? text.GetString() : null;
+    private static string? FindString(JsonElement value, string name) =>
+        value.TryGetProperty(name, out var text) ? text.GetString() : null;
 }

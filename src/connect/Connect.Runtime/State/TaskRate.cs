@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The records per second that a task reads: the record <c>rate-task-NAME-INDEX</c> of the status topic.</summary>
+/// <summary>
+/// The records per second that a task reads: the record <c>rate-task-NAME-INDEX</c> of the status topic.
+/// </summary>
 /// <remarks>It is no part of the task's status, so that a late write never overwrites a newer state.</remarks>
 internal sealed record TaskRate(string Worker, double RecordsPerSecond)
 {
@@ -30,6 +32,7 @@ internal sealed record TaskRate(string Worker, double RecordsPerSecond)
     public static TaskRate Parse(byte[] value)
     {
         using var json = JsonDocument.Parse(value);
-        return new TaskRate(json.RootElement.GetProperty("worker_id").GetString()!, json.RootElement.GetProperty(Member).GetDouble());
+        return new TaskRate(
+            json.RootElement.GetProperty("worker_id").GetString()!, json.RootElement.GetProperty(Member).GetDouble());
     }
 }

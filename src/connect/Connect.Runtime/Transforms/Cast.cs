@@ -10,7 +10,8 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
     private static readonly SchemaType[] TargetTypes =
         [
-            SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32, SchemaType.Float64, SchemaType.Boolean,
+            SchemaType.Int8, SchemaType.Int16, SchemaType.Int32, SchemaType.Int64, SchemaType.Float32,
+            SchemaType.Float64, SchemaType.Boolean,
             SchemaType.String
         ];
 
@@ -60,7 +61,10 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         var hasExactlyOneForm = _wholeValueType.HasValue != (_fieldTypes.Count > 0);
         if (!hasExactlyOneForm)
         {
-            throw new ConfigException(Spec, config.Find(Spec), "It must name either one type for the whole value, or fields with their types");
+            throw new ConfigException(
+                Spec,
+                config.Find(Spec),
+                "It must name either one type for the whole value, or fields with their types");
         }
     }
 
@@ -75,7 +79,9 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
 
         if (_wholeValueType is { } type)
         {
-            var castSchema = schema is null ? null : DeriveSchema(schema, old => CopyMetadata(old, ChangeSchemaType(old, type)));
+            var castSchema = schema is null
+                ? null
+                : DeriveSchema(schema, old => CopyMetadata(old, ChangeSchemaType(old, type)));
             return ReplaceData(record, castSchema, CastToType(type, schema, data));
         }
 
@@ -109,7 +115,9 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
     }
 
     private Field RetypeIfListed(Field field) =>
-        _fieldTypes.TryGetValue(field.Name, out var type) ? field with { Schema = ChangeSchemaType(field.Schema, type) } : field;
+        _fieldTypes.TryGetValue(field.Name, out var type)
+            ? field with { Schema = ChangeSchemaType(field.Schema, type) }
+            : field;
 
     private static object? CastField(string name, SchemaType type, Schema? schema, object? value)
     {
@@ -123,7 +131,9 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         }
     }
 
-    /// <summary>A time outside .NET's range is held as a number, so the schema decides whether it is written as a time.</summary>
+    /// <summary>
+    /// A time outside .NET's range is held as a number, so the schema decides whether it is written as a time.
+    /// </summary>
     private static object? CastToType(SchemaType type, Schema? schema, object? value)
     {
         if (type != SchemaType.String || !LogicalTypes.IsWide(schema, value))
@@ -153,7 +163,9 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         return type;
     }
 
-    /// <summary>Keeps the old schema's metadata, except for a logical type, whose name would no longer be true.</summary>
+    /// <summary>
+    /// Keeps the old schema's metadata, except for a logical type, whose name would no longer be true.
+    /// </summary>
     private static Schema CopyMetadata(Schema old, Schema schema)
     {
         if (old.Name is LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp)

@@ -39,12 +39,15 @@ public abstract class DataTransform(bool isKey) : Transform
         isKey ? record with { KeySchema = schema, Key = data } : record with { ValueSchema = schema, Value = data };
 
     /// <summary>The output schema for an input schema, built once per input schema.</summary>
-    private protected Schema DeriveSchema(Schema schema, Func<Schema, Schema> build) => _outputSchemas.GetValue(schema, key => build(key));
+    private protected Schema DeriveSchema(Schema schema, Func<Schema, Schema> build) =>
+        _outputSchemas.GetValue(schema, key => build(key));
 
-    private protected object? GetFieldValue(Struct data, int field) => UsesDefaults ? data[field] : data.WithoutDefault(data.Schema.Fields[field].Name);
+    private protected object? GetFieldValue(Struct data, int field) =>
+        UsesDefaults ? data[field] : data.WithoutDefault(data.Schema.Fields[field].Name);
 
     /// <summary>The error about a value, with the name of its field.</summary>
-    private protected static DataException CreateFieldError(string name, DataException error) => new($"In the field '{name}': {error.Message}", error);
+    private protected static DataException CreateFieldError(string name, DataException error) =>
+        new($"In the field '{name}': {error.Message}", error);
 
     /// <exception cref="DataException">The data are something else.</exception>
     private protected static Struct AsStruct(object? data, string purpose) =>
@@ -54,5 +57,6 @@ public abstract class DataTransform(bool isKey) : Transform
     /// <inheritdoc cref="AsStruct"/>
     private protected static IReadOnlyDictionary<object, object?> AsMap(object? data, string purpose) =>
         data as IReadOnlyDictionary<object, object?>
-            ?? throw new DataException($"Data without a schema has to be a map for {purpose}, and this is {data?.GetType().Name ?? "null"}.");
+            ?? throw new DataException(
+                $"Data without a schema has to be a map for {purpose}, and this is {data?.GetType().Name ?? "null"}.");
 }

@@ -46,12 +46,26 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         {
             AllowedValues = ["drop", "rewrite", "none"], Importance = ConfigImportance.Low
         },
-        new(OldTombstones, ConfigType.Boolean, "The old way to leave out tombstones.") { Importance = ConfigImportance.Low },
+        new(OldTombstones, ConfigType.Boolean, "The old way to leave out tombstones.")
+        {
+            Importance = ConfigImportance.Low,
+        },
         new(Fields, ConfigType.List, "Fields of the envelope to add to the row: op, source.ts_ms, lsn:POSITION."),
-        new(FieldPrefix, ConfigType.String, "Stands before the names of these fields.") { Default = "__", Importance = ConfigImportance.Low },
+        new(FieldPrefix, ConfigType.String, "Stands before the names of these fields.")
+        {
+            Default = "__",
+            Importance = ConfigImportance.Low,
+        },
         new(Headers, ConfigType.List, "Fields of the envelope to add as headers."),
-        new(HeaderPrefix, ConfigType.String, "Stands before the names of these headers.") { Default = "__", Importance = ConfigImportance.Low },
-        new(Route, ConfigType.String, "The column whose value becomes the topic.") { Importance = ConfigImportance.Low },
+        new(HeaderPrefix, ConfigType.String, "Stands before the names of these headers.")
+        {
+            Default = "__",
+            Importance = ConfigImportance.Low,
+        },
+        new(Route, ConfigType.String, "The column whose value becomes the topic.")
+        {
+            Importance = ConfigImportance.Low,
+        },
         ReplaceNullKey,
     ];
 
@@ -91,7 +105,8 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
             return _dropsTombstones ? null : AddTombstoneHeaders(record);
         }
 
-        if (record.ValueSchema is not { Name: { } name } schema || !name.EndsWith(".Envelope", StringComparison.Ordinal))
+        if (record.ValueSchema is not { Name: { } name } schema
+            || !name.EndsWith(".Envelope", StringComparison.Ordinal))
         {
             return record;
         }

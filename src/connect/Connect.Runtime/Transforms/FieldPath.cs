@@ -3,7 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>The path of a nested field: <c>address.city</c>, and <c>`first.name`.short</c> where a name has dots.</summary>
+/// <summary>
+/// The path of a nested field: <c>address.city</c>, and <c>`first.name`.short</c> where a name has dots.
+/// </summary>
 internal static class FieldPath
 {
     private const char Quote = '`';
@@ -31,7 +33,10 @@ internal static class FieldPath
         return steps;
     }
 
-    /// <summary>A quoted name ends with a backtick before a dot or the end. A backslash before a backtick makes it a letter of the name.</summary>
+    /// <summary>
+    /// A quoted name ends with a backtick before a dot or the end. A backslash before a backtick makes it a letter of
+    /// the name.
+    /// </summary>
     private static string ReadQuotedName(string text, ref int position)
     {
         var name = new StringBuilder();

@@ -2,7 +2,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Brings the fields of inner structs or maps up to the highest level, with names like <c>address.city</c>.</summary>
+/// <summary>
+/// Brings the fields of inner structs or maps up to the highest level, with names like <c>address.city</c>.
+/// </summary>
 public abstract class Flatten(bool isKey) : DataTransform(isKey)
 {
     private const string Delimiter = "delimiter";
@@ -39,14 +41,16 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
         }
 
         var input = AsStruct(data, Purpose);
-        var flat = new Struct(DeriveSchema(schema, old => old with { Fields = [.. FlattenFields(old, "", isOptional: false)] }));
+        var flat = new Struct(
+            DeriveSchema(schema, old => old with { Fields = [.. FlattenFields(old, "", isOptional: false)] }));
         FlattenStruct(input, "", flat);
         return ReplaceData(record, flat.Schema, flat);
     }
 
     private string JoinNames(string parent, string name) => parent.Length == 0 ? name : parent + _delimiter + name;
 
-    private void FlattenMap(IReadOnlyDictionary<object, object?> input, string parent, Dictionary<object, object?> output)
+    private void FlattenMap(
+        IReadOnlyDictionary<object, object?> input, string parent, Dictionary<object, object?> output)
     {
         foreach (var (key, value) in input)
         {

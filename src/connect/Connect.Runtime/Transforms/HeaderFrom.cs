@@ -43,7 +43,8 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
         _removesFields = config.GetString(Operation).Equals(Move, StringComparison.OrdinalIgnoreCase);
         if (_fields.Count != _headers.Count || _fields.Count == 0)
         {
-            throw new ConfigException($"'{Fields}' and '{Headers}' are read in pairs. Give at least one field, and one header for each.");
+            throw new ConfigException(
+                $"'{Fields}' and '{Headers}' are read in pairs. Give at least one field, and one header for each.");
         }
     }
 
@@ -92,7 +93,9 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
             return record;
         }
 
-        var remainder = new Struct(DeriveSchema(schema, old => old with { Fields = [.. old.Fields.Where(field => !_fields.Contains(field.Name))] }));
+        var remainder = new Struct(
+            DeriveSchema(
+                schema, old => old with { Fields = [.. old.Fields.Where(field => !_fields.Contains(field.Name))] }));
         foreach (var field in remainder.Schema.Fields)
         {
             remainder[field.Name] = GetFieldValue(input, schema.IndexOf(field.Name));

@@ -37,7 +37,11 @@ public sealed class InsertHeader : Transform
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Name, ConfigType.String, "What the new header is called.") { IsRequired = true, Importance = ConfigImportance.High },
+        new(Name, ConfigType.String, "What the new header is called.")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+        },
         new(Literal, ConfigType.String, "What the new header holds, the same in every record.")
         {
             IsRequired = true, Importance = ConfigImportance.High

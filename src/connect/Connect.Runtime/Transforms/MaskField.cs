@@ -101,7 +101,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             {
                 null => null,
                 string => _replacement,
-                sbyte or short or int or long or float or double => ValueCaster.To(PlainSchemas.Find(value)!.Type, ParseNumber(_replacement)),
+                sbyte or short or int or long or float or double =>
+                    ValueCaster.To(PlainSchemas.Find(value)!.Type, ParseNumber(_replacement)),
                 BigDecimal => ParseNumber(_replacement),
                 _ => throw new DataException(
                     $"The replacement can stand for numbers and texts, and not for a {value.GetType().Name}. Remove 'replacement', or mask this "
@@ -114,7 +115,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             null => null,
             string => "",
             bool => false,
-            sbyte or short or int or long or float or double => Convert.ChangeType(0, value.GetType(), CultureInfo.InvariantCulture),
+            sbyte or short or int or long or float or double =>
+                Convert.ChangeType(0, value.GetType(), CultureInfo.InvariantCulture),
             BigDecimal number => new BigDecimal(0, number.Scale),
             byte[] => Array.Empty<byte>(),
             DateTime => DateTime.UnixEpoch,

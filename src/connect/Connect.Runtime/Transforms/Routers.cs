@@ -18,7 +18,11 @@ public sealed class RegexRouter : Transform
         {
             IsRequired = true, Importance = ConfigImportance.High, FindProblem = TopicPattern.FindProblem
         },
-        new(Replacement, ConfigType.String, "Replacement string.") { IsRequired = true, Importance = ConfigImportance.High },
+        new(Replacement, ConfigType.String, "Replacement string.")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+        },
     ];
 
     public override void Start(ConfigValues config)
@@ -63,7 +67,8 @@ public sealed class TimestampRouter : Transform
 
     public override ConnectRecord Apply(ConnectRecord record)
     {
-        var time = record.Timestamp ?? throw new DataException($"A record of the topic {record.Topic} has no timestamp to be routed by.");
+        var time = record.Timestamp
+            ?? throw new DataException($"A record of the topic {record.Topic} has no timestamp to be routed by.");
         return record with
         {
             Topic = _topicFormat.Replace("${topic}", record.Topic, StringComparison.Ordinal)

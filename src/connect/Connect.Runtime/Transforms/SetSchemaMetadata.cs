@@ -44,7 +44,8 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
             return record;
         }
 
-        var outputSchema = DeriveSchema(schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });
+        var outputSchema = DeriveSchema(
+            schema, old => old with { Name = _name ?? old.Name, Version = _version ?? old.Version });
         if (data is not Struct input)
         {
             return ReplaceData(record, outputSchema, data);

@@ -35,7 +35,9 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         },
         new(Target, ConfigType.String, "What the time becomes: a text (string), a number (unix), or Connect's Date, Time or Timestamp.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, AllowedValues = ["string", "unix", "Date", "Time", "Timestamp"]
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            AllowedValues = ["string", "unix", "Date", "Time", "Timestamp"]
         },
         new(
             TextFormat,
@@ -128,7 +130,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
             || old.Type is SchemaType.String or SchemaType.Int64;
         if (!holdsTime)
         {
-            throw new DataException($"A value of the schema {old} holds no time. It has to be a string, an int64, a Date, a Time or a Timestamp.");
+            throw new DataException(
+                $"A value of the schema {old} holds no time. It has to be a string, an int64, a Date, a Time or a Timestamp.");
         }
 
         var schema = _target switch
@@ -154,7 +157,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         }
         catch (Exception e) when (e is OverflowException or ArgumentOutOfRangeException)
         {
-            throw new DataException($"{number} is no time between the years 1 and 9999. The setting '{Precision}' tells its unit.", e);
+            throw new DataException(
+                $"{number} is no time between the years 1 and 9999. The setting '{Precision}' tells its unit.", e);
         }
     }
 
@@ -174,7 +178,8 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     /// <summary>Converts a time that no <see cref="DateTime"/> holds.</summary>
     private object ConvertWideTime(WideTime time) => _target switch
     {
-        "string" => throw new DataException($"A format writes only the years 1 to 9999, and not {time}. The transform Cast writes all."),
+        "string" => throw new DataException(
+            $"A format writes only the years 1 to 9999, and not {time}. The transform Cast writes all."),
         "unix" => ToUnixTime(time.Ticks),
         "date" when FitsDate(time) => time.ToDate(),
         "date" => throw new DataException($"{time} is too far away for a Date. The type Timestamp holds it."),

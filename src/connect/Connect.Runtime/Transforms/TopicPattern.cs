@@ -43,7 +43,8 @@ internal sealed class TopicPattern(string pattern)
             throw new ConfigException("replacement", replacement, e.Message);
         }
 
-        return topic => TranslateTimeout(topic, () => regex.Replace(topic, match => regex.Expand(replacement, match), count: 1));
+        return topic =>
+            TranslateTimeout(topic, () => regex.Replace(topic, match => regex.Expand(replacement, match), count: 1));
     }
 
     private T TranslateTimeout<T>(string topic, Func<T> match)

@@ -4,7 +4,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Turns a value into one of another type, as Java does: whole numbers lose their highest bits, fractions are cut off.</summary>
+/// <summary>
+/// Turns a value into one of another type, as Java does: whole numbers lose their highest bits, fractions are cut off.
+/// </summary>
 internal static class ValueCaster
 {
     /// <exception cref="DataException">The value cannot be cast to the type.</exception>

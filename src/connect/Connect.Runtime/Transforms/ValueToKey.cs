@@ -31,7 +31,11 @@ public sealed class ValueToKey() : DataTransform(isKey: false)
         if (record.ValueSchema is not { } schema)
         {
             var map = AsMap(record.Value, Purpose);
-            return record with { KeySchema = null, Key = _fields.ToDictionary(field => (object)field, map.GetValueOrDefault) };
+            return record with
+            {
+                KeySchema = null,
+                Key = _fields.ToDictionary(field => (object)field, map.GetValueOrDefault),
+            };
         }
 
         var value = AsStruct(record.Value, Purpose);

@@ -5,8 +5,9 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>The metrics of workers, for OpenTelemetry: <c>AddMeter(ConnectMetrics.Name)</c>.</summary>
 /// <remarks>
-/// Each instrument is named after a metric of Kafka's worker and the group that it stands in there: <c>source-record-write-total</c> of
-/// <c>source-task-metrics</c> is <c>kafka.connect.source-task.source-record-write-total</c>, which Prometheus shows as
+/// Each instrument is named after a metric of Kafka's worker and the group that it stands in there:
+/// <c>source-record-write-total</c> of <c>source-task-metrics</c> is
+/// <c>kafka.connect.source-task.source-record-write-total</c>, which Prometheus shows as
 /// <c>kafka_connect_source_task_source_record_write_total</c>. Averages and maxima of Kafka's are histograms.
 /// </remarks>
 public static class ConnectMetrics
@@ -34,34 +35,45 @@ public static class ConnectMetrics
     private static readonly Histogram<double> CommitTime =
         Meter.CreateHistogram<double>($"{Task}offset-commit-time-ms", "ms", "The time that storing offsets took.");
     private static readonly Counter<long> FailedCommits =
-        Meter.CreateCounter<long>($"{Task}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
+        Meter.CreateCounter<long>(
+            $"{Task}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
 
     private static readonly Counter<long> PolledRecords =
-        Meter.CreateCounter<long>($"{Source}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
+        Meter.CreateCounter<long>(
+            $"{Source}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
     private static readonly Counter<long> WrittenRecords =
-        Meter.CreateCounter<long>($"{Source}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
+        Meter.CreateCounter<long>(
+            $"{Source}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
     private static readonly Histogram<double> PollTime =
         Meter.CreateHistogram<double>($"{Source}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
 
     private static readonly Counter<long> ReadRecords =
-        Meter.CreateCounter<long>($"{Sink}sink-record-read-total", "{record}", "Records that were read for a sink, before transforms.");
-    private static readonly Counter<long> PutRecords = Meter.CreateCounter<long>($"{Sink}sink-record-send-total", "{record}", "Records that a sink took.");
+        Meter.CreateCounter<long>(
+            $"{Sink}sink-record-read-total", "{record}", "Records that were read for a sink, before transforms.");
+    private static readonly Counter<long> PutRecords = Meter.CreateCounter<long>(
+        $"{Sink}sink-record-send-total", "{record}", "Records that a sink took.");
     private static readonly Histogram<double> PutTime =
         Meter.CreateHistogram<double>($"{Sink}put-batch-time-ms", "ms", "The time that a sink took for a batch.");
 
     private static readonly Counter<long> RecordErrors = Meter.CreateCounter<long>(
-        $"{Errors}total-record-errors", "{error}", "Errors while records were handled, those among them that a retry fixed.");
+        $"{Errors}total-record-errors",
+        "{error}",
+        "Errors while records were handled, those among them that a retry fixed.");
     private static readonly Counter<long> RecordFailures =
         Meter.CreateCounter<long>($"{Errors}total-record-failures", "{record}", "Records that could not be handled.");
     private static readonly Counter<long> SkippedRecords =
         Meter.CreateCounter<long>($"{Errors}total-records-skipped", "{record}", "Records that were passed over.");
-    private static readonly Counter<long> Retries = Meter.CreateCounter<long>($"{Errors}total-retries", "{try}", "Tries after the first one.");
+    private static readonly Counter<long> Retries = Meter.CreateCounter<long>(
+        $"{Errors}total-retries", "{try}", "Tries after the first one.");
     private static readonly Counter<long> LoggedErrors =
-        Meter.CreateCounter<long>($"{Errors}total-errors-logged", "{error}", "Records that were passed over and logged.");
+        Meter.CreateCounter<long>(
+            $"{Errors}total-errors-logged", "{error}", "Records that were passed over and logged.");
     private static readonly Counter<long> DeadLetters =
-        Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
+        Meter.CreateCounter<long>(
+            $"{Errors}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
     private static readonly Counter<long> DeadLetterFailures =
-        Meter.CreateCounter<long>($"{Errors}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
+        Meter.CreateCounter<long>(
+            $"{Errors}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
 
     internal static void CountJob(JobId job, int change)
     {
@@ -92,7 +104,8 @@ public static class ConnectMetrics
 
     internal static void CountWritten(TaskSetup task) => WrittenRecords.Add(1, CreateTags(task.Connector, task.Index));
 
-    internal static void CountRead(TaskSetup task, int records) => ReadRecords.Add(records, CreateTags(task.Connector, task.Index));
+    internal static void CountRead(TaskSetup task, int records) =>
+        ReadRecords.Add(records, CreateTags(task.Connector, task.Index));
 
     internal static void RecordPut(TaskSetup task, int records, TimeSpan took)
     {
@@ -102,9 +115,11 @@ public static class ConnectMetrics
         PutTime.Record(took.TotalMilliseconds, tags);
     }
 
-    internal static void RecordCommitted(TaskSetup task, TimeSpan took) => CommitTime.Record(took.TotalMilliseconds, CreateTags(task.Connector, task.Index));
+    internal static void RecordCommitted(TaskSetup task, TimeSpan took) =>
+        CommitTime.Record(took.TotalMilliseconds, CreateTags(task.Connector, task.Index));
 
-    internal static void RecordCommitFailed(TaskSetup task) => FailedCommits.Add(1, CreateTags(task.Connector, task.Index));
+    internal static void RecordCommitFailed(TaskSetup task) =>
+        FailedCommits.Add(1, CreateTags(task.Connector, task.Index));
 
     internal static void CountRetry(TaskSetup task)
     {
@@ -125,12 +140,16 @@ public static class ConnectMetrics
 
     internal static void CountDeadLetter(TaskSetup task) => DeadLetters.Add(1, CreateTags(task.Connector, task.Index));
 
-    internal static void CountDeadLetterFailure(TaskSetup task) => DeadLetterFailures.Add(1, CreateTags(task.Connector, task.Index));
+    internal static void CountDeadLetterFailure(TaskSetup task) =>
+        DeadLetterFailures.Add(1, CreateTags(task.Connector, task.Index));
 
-    private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) CreateStartCounters(string jobKind) => (
+    private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) CreateStartCounters(
+        string jobKind) => (
         Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-attempts-total", "{start}", $"Starts of a {jobKind}."),
-        Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-success-total", "{start}", $"Starts of a {jobKind} that succeeded."),
-        Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-failure-total", "{start}", $"Starts of a {jobKind} that failed."));
+        Meter.CreateCounter<long>(
+            $"{Worker}{jobKind}-startup-success-total", "{start}", $"Starts of a {jobKind} that succeeded."),
+        Meter.CreateCounter<long>(
+            $"{Worker}{jobKind}-startup-failure-total", "{start}", $"Starts of a {jobKind} that failed."));
 
     private static TagList CreateTags(string connector, int? task)
     {

@@ -52,11 +52,14 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         }
     }
 
-    public void Tell(string subject, string? sentence) => _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: false);
+    public void Tell(string subject, string? sentence) =>
+        _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: false);
 
-    public void TellTrouble(string subject, string? sentence) => _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: true);
+    public void TellTrouble(string subject, string? sentence) =>
+        _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: true);
 
-    public void ReportDropped(string position, string cause, long count = 1) => _drops.Add(new DropCause(cause, Position: position), count);
+    public void ReportDropped(string position, string cause, long count = 1) =>
+        _drops.Add(new DropCause(cause, Position: position), count);
 
     public void RequestNewTasks() => _newTasks.Release();
 
@@ -67,9 +70,11 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         await using var _ = stopping.Register(() => _abandoning.CancelAfter(_shutdownTimeout));
         CheckFolders();
         ReportUnknownKeys();
-        // Tasks wait for the fencing. Do it here too, in case the worker that divided the work was killed before it fenced.
+        // Tasks wait for the fencing. Do it here too, in case the worker that divided the work was killed before it
+        // fenced.
         await FenceZombieTasksAsync(stopping);
-        await CallPluginAsync(async () => await _connector.StartAsync(this, _connector.Config.Parse(_settings), stopping));
+        await CallPluginAsync(
+            async () => await _connector.StartAsync(this, _connector.Config.Parse(_settings), stopping));
         started();
         while (true)
         {
@@ -96,9 +101,11 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     }
 
     /// <summary>
-    /// Calls the plug-in on a thread that it may block. A call that never returns blocks neither the connector's stop nor the worker's rebalance.
+    /// Calls the plug-in on a thread that it may block. A call that never returns blocks neither the connector's stop
+    /// nor the worker's rebalance.
     /// </summary>
-    private Task CallPluginAsync(Func<Task> call) => ServiceThreads.Run(call, CancellationToken.None).WaitAsync(_abandoning.Token);
+    private Task CallPluginAsync(Func<Task> call) =>
+        ServiceThreads.Run(call, CancellationToken.None).WaitAsync(_abandoning.Token);
 
     private void CheckFolders()
     {
@@ -112,7 +119,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
 
     private void ReportUnknownKeys()
     {
-        var warnings = ConnectorKeys.Check(_connector, _settings, _dependencies.Plugins, _dependencies.WorkerSettings).Select(warning => warning.Message).ToList();
+        var warnings = ConnectorKeys.Check(_connector, _settings, _dependencies.Plugins, _dependencies.WorkerSettings)
+            .Select(warning => warning.Message)
+            .ToList();
         warnings.ForEach(warning => IgnoresSetting(Logger, _config.Name, warning));
         Tell(ConnectorKeys.Subject, warnings.Count == 0 ? null : string.Join(' ', warnings));
     }
@@ -129,7 +138,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         });
         if (tasks.Count > maxTasks && common.GetBoolean(ConnectorSettings.EnforceMax))
         {
-            throw new ConnectException($"The connector {_config.Name} has made {tasks.Count} tasks, and {ConnectorSettings.MaxTasks} allows {maxTasks}.");
+            throw new ConnectException(
+                $"The connector {_config.Name} has made {tasks.Count} tasks, and {ConnectorSettings.MaxTasks} allows {maxTasks}.");
         }
 
         var stored = _store.Connectors.GetValueOrDefault(_config.Name);
@@ -139,7 +149,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
             return;
         }
 
-        // Tasks also read the connector's settings, so write the tasks after every change of these, which restarts them.
+        // Tasks also read the connector's settings, so write the tasks after every change of these, which restarts
+        // them.
         var haveSettingsChanged = stored.TasksVersion < stored.Version;
         if (haveSettingsChanged || !AreTasksEqual(stored.Tasks, tasks))
         {
@@ -149,10 +160,13 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     }
 
     private Task FenceZombieTasksAsync(CancellationToken stopping) =>
-        _writesInTransactions ? _dependencies.Fence!.FenceAsync(_config.Name, always: false, stopping) : Task.CompletedTask;
+        _writesInTransactions
+            ? _dependencies.Fence!.FenceAsync(_config.Name, always: false, stopping)
+            : Task.CompletedTask;
 
     /// <summary>
-    /// Most connectors copy their settings into those of their tasks. The topic gets the references to secrets, and not the secrets.
+    /// Most connectors copy their settings into those of their tasks. The topic gets the references to secrets, and not
+    /// the secrets.
     /// </summary>
     private Dictionary<string, string?> RestoreSecretReferences(IReadOnlyDictionary<string, string?> task)
     {
@@ -166,7 +180,9 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         return result;
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} does not end within {Grace}: the worker goes on without it")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The connector {Connector} does not end within {Grace}: the worker goes on without it")]
     private static partial void DoesNotEnd(ILogger log, string connector, TimeSpan grace);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connector {Connector} ignores a setting. {Warning}")]
@@ -176,10 +192,12 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     private static partial void IsNotConfined(ILogger log, string connector, string warning);
 
     private static bool AreTasksEqual(
-        ImmutableArray<ImmutableSortedDictionary<string, string?>> old, IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>
+        ImmutableArray<ImmutableSortedDictionary<string, string?>> old,
+        IReadOnlyList<IReadOnlyDictionary<string, string?>> tasks) =>
         old.Length == tasks.Count && old.Zip(tasks).All(pair => AreSettingsEqual(pair.First, pair.Second));
 
     private static bool AreSettingsEqual(
         ImmutableSortedDictionary<string, string?> left, IReadOnlyDictionary<string, string?> right) =>
-        left.Count == right.Count && left.All(entry => right.TryGetValue(entry.Key, out var value) && value == entry.Value);
+        left.Count == right.Count
+        && left.All(entry => right.TryGetValue(entry.Key, out var value) && value == entry.Value);
 }

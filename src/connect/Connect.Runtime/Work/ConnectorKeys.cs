@@ -6,7 +6,10 @@ using Milena.Settings;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Finds the keys of a connector that nothing reads: neither the worker, nor the connector, its converters, transforms or clients.</summary>
+/// <summary>
+/// Finds the keys of a connector that nothing reads: neither the worker, nor the connector, its converters, transforms
+/// or clients.
+/// </summary>
 /// <remarks>They are warnings, and not errors: Kafka's worker accepts them, and so do released versions.</remarks>
 public static class ConnectorKeys
 {
@@ -19,7 +22,10 @@ public static class ConnectorKeys
     /// <summary>The last three are in responses, which users save and send again.</summary>
     private static readonly string[] RequestMembers = ["name", "config", "initial_state", "tasks", "type", "warnings"];
 
-    /// <summary>Configurations from Java's connectors have these. They are about licences and classes, so nothing is lost without them.</summary>
+    /// <summary>
+    /// Configurations from Java's connectors have these. They are about licences and classes, so nothing is lost
+    /// without them.
+    /// </summary>
     private static readonly string[] JavaOnlyKeys = ["confluent.license", "confluent.topic.*", "task.class"];
 
     private static readonly (string Name, PluginKind Kind, string Default)[] Converters =
@@ -31,26 +37,39 @@ public static class ConnectorKeys
 
     private static readonly (string List, PluginKind Kind, string[] Keys)[] Steps =
     [
-        (ConnectorSettings.Transforms, PluginKind.Transformation, [TransformChain.Type, TransformChain.PredicateName, TransformChain.Negate]),
+        (ConnectorSettings.Transforms, PluginKind.Transformation,
+            [TransformChain.Type, TransformChain.PredicateName, TransformChain.Negate]),
         (ConnectorSettings.Predicates, PluginKind.Predicate, [TransformChain.Type]),
     ];
 
-    /// <summary>A warning for each member beside <c>config</c> that a request to create a connector does not have.</summary>
+    /// <summary>
+    /// A warning for each member beside <c>config</c> that a request to create a connector does not have.
+    /// </summary>
     public static IEnumerable<ConfigProblem> CheckRequest(JsonElement request)
     {
         var unknownMembers = request.EnumerateObject().Select(member => member.Name).Except(RequestMembers);
         return unknownMembers.Take(MaxWarnings).Select(CreateMemberWarning);
     }
 
-    /// <summary>The warnings, each with its key. They include the worker's keys for a converter that the connector takes from it.</summary>
+    /// <summary>
+    /// The warnings, each with its key. They include the worker's keys for a converter that the connector takes from
+    /// it.
+    /// </summary>
     internal static IReadOnlyList<ConfigProblem> Check(
-        Connector connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins, IReadOnlyDictionary<string, string?> worker)
+        Connector connector,
+        IReadOnlyDictionary<string, string?> settings,
+        PluginCatalog plugins,
+        IReadOnlyDictionary<string, string?> worker)
     {
         var known = CollectKnownKeys(connector, settings, plugins, worker);
         var inheritedConverters = Converters.Where(converter => settings.GetValueOrDefault(converter.Name) is null);
         var inheritedKeys = worker.Keys.Where(
-            key => inheritedConverters.Any(converter => key.StartsWith($"{converter.Name}.", StringComparison.Ordinal)));
-        var unknown = settings.Keys.Union(inheritedKeys).Where(key => !known.Has(key)).Order(StringComparer.Ordinal).ToList();
+            key => inheritedConverters.Any(
+                converter => key.StartsWith($"{converter.Name}.", StringComparison.Ordinal)));
+        var unknown = settings.Keys.Union(inheritedKeys)
+            .Where(key => !known.Has(key))
+            .Order(StringComparer.Ordinal)
+            .ToList();
         var warnings = unknown
             .Take(MaxWarnings)
             .Select(key => new ConfigProblem(KnownKeys.Shown(key), DescribeUnknownKey(key, known, settings)))
@@ -78,9 +97,11 @@ public static class ConnectorKeys
         }
 
         // The key of a transform or predicate has the form LIST.ALIAS.SETTING.
-        if (key.Split('.') is [var list, var alias, _, ..] && list is ConnectorSettings.Transforms or ConnectorSettings.Predicates)
+        if (key.Split('.') is [var list, var alias, _, ..]
+            && list is ConnectorSettings.Transforms or ConnectorSettings.Predicates)
         {
-            var isListed = settings.ListOf(list).Any(listed => key.StartsWith($"{list}.{listed}.", StringComparison.Ordinal));
+            var isListed = settings.ListOf(list)
+                .Any(listed => key.StartsWith($"{list}.{listed}.", StringComparison.Ordinal));
             if (!isListed)
             {
                 return $"{warning} '{list}' does not list '{KnownKeys.Shown(alias)}'.";
@@ -91,7 +112,10 @@ public static class ConnectorKeys
     }
 
     private static KnownKeys CollectKnownKeys(
-        Connector connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins, IReadOnlyDictionary<string, string?> worker)
+        Connector connector,
+        IReadOnlyDictionary<string, string?> settings,
+        PluginCatalog plugins,
+        IReadOnlyDictionary<string, string?> worker)
     {
         var isSink = connector is SinkConnector;
         var runnerKeys = isSink ? RunnerSettings.Sink : RunnerSettings.Source;
@@ -137,13 +161,15 @@ public static class ConnectorKeys
             [
                 .. otherRunnerKeys.Select(key => key.Name),
                 .. clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
-                .. Converters.SelectMany(converter => ClientKeys.Under($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
+                .. Converters.SelectMany(
+                    converter => ClientKeys.Under($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
             ]),
         };
     }
 
     /// <summary>Any key counts as known for a plug-in that is missing or broken. That is an error already.</summary>
-    private static IEnumerable<string> ListPluginKeys(PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> pluginSettings)
+    private static IEnumerable<string> ListPluginKeys(
+        PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> pluginSettings)
     {
         try
         {

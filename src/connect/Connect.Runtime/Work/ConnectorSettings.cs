@@ -9,7 +9,9 @@ internal static class ConnectorSettings
     public const string Class = "connector.class";
     public const string PluginVersion = "connector.plugin.version";
 
-    /// <summary>Follows the prefix of a converter, transform or predicate: <c>value.converter.plugin.version</c>.</summary>
+    /// <summary>
+    /// Follows the prefix of a converter, transform or predicate: <c>value.converter.plugin.version</c>.
+    /// </summary>
     public const string VersionOfPlugin = "plugin.version";
 
     public const string MaxTasks = "tasks.max";
@@ -35,7 +37,11 @@ internal static class ConnectorSettings
         },
         new(Class, ConfigType.String, "The connector's class. Java's names work, also without their package and without the ending Connector.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Connector class", Width = ConfigWidth.Long,
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            Group = CommonGroup,
+            DisplayName = "Connector class",
+            Width = ConfigWidth.Long,
         },
         new(
             PluginVersion, ConfigType.String,
@@ -45,16 +51,27 @@ internal static class ConnectorSettings
         },
         new(MaxTasks, ConfigType.Int, "The connector divides its work among at most this many tasks.")
         {
-            Default = "1", Importance = ConfigImportance.High, Group = CommonGroup, DisplayName = "Tasks max", Width = ConfigWidth.Short,
+            Default = "1",
+            Importance = ConfigImportance.High,
+            Group = CommonGroup,
+            DisplayName = "Tasks max",
+            Width = ConfigWidth.Short,
             FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null,
         },
         new(EnforceMax, ConfigType.Boolean, "Whether a connector that makes more tasks than that fails.")
         {
-            Default = "true", Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Enforce tasks max", Width = ConfigWidth.Short
+            Default = "true",
+            Importance = ConfigImportance.Low,
+            Group = CommonGroup,
+            DisplayName = "Enforce tasks max",
+            Width = ConfigWidth.Short
         },
         new(KeyConverter, ConfigType.Class, "Turns keys into bytes and back. Without it, the worker's is used.")
         {
-            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Key converter class", Width = ConfigWidth.Short
+            Importance = ConfigImportance.Low,
+            Group = CommonGroup,
+            DisplayName = "Key converter class",
+            Width = ConfigWidth.Short
         },
         new($"{KeyConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the key converter, where there are several.")
         {
@@ -62,7 +79,10 @@ internal static class ConnectorSettings
         },
         new(ValueConverter, ConfigType.Class, "Turns values into bytes and back. Without it, the worker's is used.")
         {
-            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Value converter class", Width = ConfigWidth.Short
+            Importance = ConfigImportance.Low,
+            Group = CommonGroup,
+            DisplayName = "Value converter class",
+            Width = ConfigWidth.Short
         },
         new($"{ValueConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the value converter, where there are several.")
         {
@@ -70,7 +90,10 @@ internal static class ConnectorSettings
         },
         new(HeaderConverter, ConfigType.Class, "Turns the values of headers into bytes and back. Without it, the worker's is used.")
         {
-            Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Header converter class", Width = ConfigWidth.Short
+            Importance = ConfigImportance.Low,
+            Group = CommonGroup,
+            DisplayName = "Header converter class",
+            Width = ConfigWidth.Short
         },
         new($"{HeaderConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the header converter, where there are several.")
         {
@@ -80,11 +103,19 @@ internal static class ConnectorSettings
             Transforms, ConfigType.List,
             "Names for the transforms that are applied to each record, in their order. The settings of each begin with 'transforms.NAME.'.")
         {
-            Default = "", Importance = ConfigImportance.Low, Group = "Transforms", DisplayName = "Transforms", Width = ConfigWidth.Long
+            Default = "",
+            Importance = ConfigImportance.Low,
+            Group = "Transforms",
+            DisplayName = "Transforms",
+            Width = ConfigWidth.Long
         },
         new(Predicates, ConfigType.List, "Names for the predicates that transforms may ask. The settings of each begin with 'predicates.NAME.'.")
         {
-            Default = "", Importance = ConfigImportance.Low, Group = "Predicates", DisplayName = "Predicates", Width = ConfigWidth.Long
+            Default = "",
+            Importance = ConfigImportance.Low,
+            Group = "Predicates",
+            DisplayName = "Predicates",
+            Width = ConfigWidth.Long
         },
         new(
             Reload, ConfigType.String,
@@ -115,13 +146,17 @@ internal static class ConnectorSettings
         },
     ];
 
-    /// <exception cref="ConfigException">The settings name an unknown connector. The message lists the available ones.</exception>
-    public static Plugin GetConnectorPlugin(string connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
+    /// <exception cref="ConfigException">
+    /// The settings name an unknown connector. The message lists the available ones.
+    /// </exception>
+    public static Plugin GetConnectorPlugin(
+        string connector, IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins)
     {
         var name = settings.GetValueOrDefault(Class)
             ?? throw new ConfigException($"The settings of {connector} have no connector.class.");
         var version = settings.GetValueOrDefault(PluginVersion);
         return plugins.FindConnector(name, version)
-            ?? throw plugins.CreateNotFoundError(name, version, [PluginKind.Source, PluginKind.Sink], $"No connector class named {name} is installed.");
+            ?? throw plugins.CreateNotFoundError(
+                name, version, [PluginKind.Source, PluginKind.Sink], $"No connector class named {name} is installed.");
     }
 }

@@ -1,11 +1,18 @@
 namespace Milena.Connect.Runtime;
 
 /// <summary>Why a job that runs moves no records, and since when.</summary>
-/// <param name="HasFailed">Whether the reason is the failure after which the job has restarted: its trace, without the stack frames.</param>
+/// <param name="HasFailed">
+/// Whether the reason is the failure after which the job has restarted: its trace, without the stack frames.
+/// </param>
 internal sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFailed);
 
-/// <summary>Tracks what holds up this worker's jobs, and shows the oldest lasting failure of each job in its status.</summary>
-/// <remarks>Kafka has no state for this: a task whose database is unreachable stays RUNNING. So the status gets an additional member.</remarks>
+/// <summary>
+/// Tracks what holds up this worker's jobs, and shows the oldest lasting failure of each job in its status.
+/// </summary>
+/// <remarks>
+/// Kafka has no state for this: a task whose database is unreachable stays RUNNING. So the status gets an additional
+/// member.
+/// </remarks>
 internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider time)
 {
     /// <summary>A failure that passes sooner is not shown: one failed call is normal.</summary>
@@ -16,7 +23,8 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     public const string Restarts = "\0restarts";
 
     /// <summary>The worker's subjects for what a task repeats, or waits for.</summary>
-    public const string Calls = "\0calls", Records = "\0records", Reads = "\0reads", Commits = "\0commits", Hangs = "\0hangs";
+    public const string Calls = "\0calls", Records = "\0records", Reads = "\0reads", Commits = "\0commits", Hangs =
+        "\0hangs";
 
     /// <summary>The subject of records that the brokers have not acknowledged.</summary>
     public const string Writes = "\0writes";
@@ -28,7 +36,9 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
 
     /// <summary>Begins a failure, or changes its reason.</summary>
     /// <param name="reason">Null ends the failure.</param>
-    /// <param name="timeout">How long the failure must last before it is shown; null for <see cref="DefaultReportDelay"/>.</param>
+    /// <param name="timeout">
+    /// How long the failure must last before it is shown; null for <see cref="DefaultReportDelay"/>.
+    /// </param>
     public void Set(JobId job, string subject, string? reason, TimeSpan? timeout = null)
     {
         if (reason is null)
@@ -55,7 +65,11 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
             {
                 failure = new TrackedFailure(time.GetUtcNow());
                 failures[subject] = failure;
-                failure.Timer = time.CreateTimer(_ => ShowIfStillActive(job, failure), null, timeout ?? DefaultReportDelay, Timeout.InfiniteTimeSpan);
+                failure.Timer = time.CreateTimer(
+                    _ => ShowIfStillActive(job, failure),
+                    null,
+                    timeout ?? DefaultReportDelay,
+                    Timeout.InfiniteTimeSpan);
             }
 
             failure.Reason = reason;
@@ -66,7 +80,10 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
         }
     }
 
-    /// <summary>Ends the failures of a run that has ended, with their notes: the next run does not know them, and could not end them.</summary>
+    /// <summary>
+    /// Ends the failures of a run that has ended, with their notes: the next run does not know them, and could not end
+    /// them.
+    /// </summary>
     public void EndRun(JobId job)
     {
         lock (_lock)

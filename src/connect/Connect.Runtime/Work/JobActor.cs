@@ -4,10 +4,14 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Runs one job, and restarts it after a change, a request or a failure. Other jobs are not affected.</summary>
+/// <summary>
+/// Runs one job, and restarts it after a change, a request or a failure. Other jobs are not affected.
+/// </summary>
 internal sealed partial class JobActor : ReceiveActor
 {
-    /// <summary>A job that has restarted by itself counts as retrying until it has run this long: most failures recur at once.</summary>
+    /// <summary>
+    /// A job that has restarted by itself counts as retrying until it has run this long: most failures recur at once.
+    /// </summary>
     private static readonly TimeSpan Probation = TimeSpan.FromSeconds(15);
 
     private readonly JobId _id;
@@ -23,7 +27,13 @@ internal sealed partial class JobActor : ReceiveActor
     private ICancelable? _retryTimer;
     private ICancelable? _probationTimer;
 
-    public JobActor(JobId id, StatusPublisher publisher, FailureTracker failures, JobDrops drops, ConnectOptions options, ILogger logger)
+    public JobActor(
+        JobId id,
+        StatusPublisher publisher,
+        FailureTracker failures,
+        JobDrops drops,
+        ConnectOptions options,
+        ILogger logger)
     {
         _id = id;
         _publisher = publisher;
@@ -93,7 +103,8 @@ internal sealed partial class JobActor : ReceiveActor
         if (_failureCount > 0)
         {
             _probationTimer?.Cancel();
-            _probationTimer = Context.System.Scheduler.ScheduleTellOnceCancelable(Probation, Self, new Proven(started.Run), Self);
+            _probationTimer = Context.System.Scheduler.ScheduleTellOnceCancelable(
+                Probation, Self, new Proven(started.Run), Self);
         }
     }
 
@@ -121,7 +132,9 @@ internal sealed partial class JobActor : ReceiveActor
     /// <summary>Cancels a run. The plug-in's cancellation callbacks run on another thread, and may fail.</summary>
     private void CancelRun(Run run) =>
         run.Stopping.CancelAsync()
-            .ContinueWith(ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id), TaskContinuationOptions.OnlyOnFaulted);
+            .ContinueWith(
+                ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id),
+                TaskContinuationOptions.OnlyOnFaulted);
 
     /// <summary>Restarts at a user's wish, and forgets earlier failures and recent drops.</summary>
     private void ResetAndRestart()
@@ -226,7 +239,8 @@ internal sealed partial class JobActor : ReceiveActor
         Failed(_logger, cause, _id, pause);
         var trace = cause.ToString();
         _publisher.Set(_id, PluginStatus.Failed, trace, run.Job?.Version);
-        var linesBeforeFrames = trace.Split('\n').TakeWhile(line => !line.StartsWith("   at ", StringComparison.Ordinal));
+        var linesBeforeFrames = trace.Split('\n')
+            .TakeWhile(line => !line.StartsWith("   at ", StringComparison.Ordinal));
         _failureTracker.Set(_id, FailureTracker.Restarts, string.Join('\n', linesBeforeFrames));
         _failureTracker.EndRun(_id);
         _retryTimer = Context.System.Scheduler.ScheduleTellOnceCancelable(pause, Self, new Retry(), Self);

@@ -23,7 +23,9 @@ internal sealed class JobDrops : IDisposable
         _timer = time.CreateTimer(_ => PublishAll(), null, Interval, Interval);
     }
 
-    /// <summary>Begins to count for a job that has come to this worker. The total continues that of the job's last status.</summary>
+    /// <summary>
+    /// Begins to count for a job that has come to this worker. The total continues that of the job's last status.
+    /// </summary>
     public void Begin(JobId job)
     {
         lock (_lock)
@@ -51,7 +53,9 @@ internal sealed class JobDrops : IDisposable
         }
     }
 
-    /// <summary>Writes a job's last count. A later one would overwrite the status that the job's next worker writes.</summary>
+    /// <summary>
+    /// Writes a job's last count. A later one would overwrite the status that the job's next worker writes.
+    /// </summary>
     public void End(JobId job)
     {
         lock (_lock)

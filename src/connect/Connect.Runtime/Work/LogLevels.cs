@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The loggers of a worker, with levels that users can change at run time: for all, or for one logger and those below it.</summary>
+/// <summary>
+/// The loggers of a worker, with levels that users can change at run time: for all, or for one logger and those below
+/// it.
+/// </summary>
 /// <param name="logs">Receives the log lines. Its own minimum level still applies.</param>
 /// <param name="least">The initial level; null for the level of <paramref name="logs"/>.</param>
 internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerFactory
@@ -17,8 +20,13 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
 
     private static readonly (string Name, LogLevel Level)[] Names =
     [
-        ("TRACE", LogLevel.Trace), ("DEBUG", LogLevel.Debug), ("INFO", LogLevel.Information), ("WARN", LogLevel.Warning), ("ERROR", LogLevel.Error),
-        ("FATAL", LogLevel.Critical), ("OFF", LogLevel.None),
+        ("TRACE", LogLevel.Trace),
+        ("DEBUG", LogLevel.Debug),
+        ("INFO", LogLevel.Information),
+        ("WARN", LogLevel.Warning),
+        ("ERROR", LogLevel.Error),
+        ("FATAL", LogLevel.Critical),
+        ("OFF", LogLevel.None),
     ];
 
     private readonly ConcurrentDictionary<string, (LogLevel Level, long ModifiedMs)> _overrides = [];
@@ -26,13 +34,16 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
     private readonly LogLevel _minLevel = least ?? ProbeMinLevel(logs);
 
     /// <summary>All loggers that exist or were given a level, ordered by name.</summary>
-    public IEnumerable<string> Loggers => _loggers.Keys.Concat(_overrides.Keys).Append(Root).Distinct().Order(StringComparer.Ordinal);
+    public IEnumerable<string> Loggers =>
+        _loggers.Keys.Concat(_overrides.Keys).Append(Root).Distinct().Order(StringComparer.Ordinal);
 
     public static string NameOf(LogLevel level) => Names[(int)level].Name;
 
     /// <summary>Null where there is no such level.</summary>
     public static LogLevel? Find(string? name) =>
-        Names.Where(entry => entry.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(entry => (LogLevel?)entry.Level).FirstOrDefault();
+        Names.Where(entry => entry.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            .Select(entry => (LogLevel?)entry.Level)
+            .FirstOrDefault();
 
     /// <returns>The level, and when a user has set it for this logger; null where there is no such logger.</returns>
     public (LogLevel Level, long? ModifiedMs)? FindLoggerLevel(string logger)
@@ -53,7 +64,9 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
     /// <returns>The loggers that have another level now.</returns>
     public IReadOnlyList<string> Set(string logger, LogLevel level)
     {
-        var previousLevels = Loggers.Append(logger).Distinct().ToDictionary(name => name, name => FindLoggerLevel(name)?.Level);
+        var previousLevels = Loggers.Append(logger)
+            .Distinct()
+            .ToDictionary(name => name, name => FindLoggerLevel(name)?.Level);
         var now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var descendant in _overrides.Keys.Where(name => IsSameOrDescendant(name, logger)))
         {
@@ -67,11 +80,17 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
             adjustable.Least = GetEffectiveLevel(adjustable.Name);
         }
 
-        return [.. previousLevels.Where(pair => FindLoggerLevel(pair.Key)?.Level != pair.Value).Select(pair => pair.Key).Order(StringComparer.Ordinal)];
+        return
+        [
+            .. previousLevels.Where(pair => FindLoggerLevel(pair.Key)?.Level != pair.Value)
+                .Select(pair => pair.Key)
+                .Order(StringComparer.Ordinal),
+        ];
     }
 
     public ILogger CreateLogger(string categoryName) =>
-        _loggers.GetOrAdd(categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { Least = GetEffectiveLevel(name) });
+        _loggers.GetOrAdd(
+            categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { Least = GetEffectiveLevel(name) });
 
     public void AddProvider(ILoggerProvider provider) => logs.AddProvider(provider);
 
@@ -125,9 +144,15 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => lines.BeginScope(state);
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= Least && logLevel != LogLevel.None && lines.IsEnabled(logLevel);
+        public bool IsEnabled(LogLevel logLevel) =>
+            logLevel >= Least && logLevel != LogLevel.None && lines.IsEnabled(logLevel);
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter)
         {
             if (IsEnabled(logLevel))
             {

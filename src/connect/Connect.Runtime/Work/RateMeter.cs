@@ -1,6 +1,9 @@
 namespace Milena.Connect.Runtime;
 
-/// <summary>Measures a task's records per second over the last minute. Each change of the result costs a write, so it changes seldom.</summary>
+/// <summary>
+/// Measures a task's records per second over the last minute. Each change of the result costs a write, so it changes
+/// seldom.
+/// </summary>
 internal sealed class RateMeter(TimeProvider time)
 {
     /// <summary>The share by which the true rate may differ from the result.</summary>

@@ -5,14 +5,18 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Detects changes of the secrets that a connector's settings refer to, unless its <c>config.action.reload</c> is <c>none</c>. Not thread-safe.
+/// Detects changes of the secrets that a connector's settings refer to, unless its <c>config.action.reload</c> is
+/// <c>none</c>. Not thread-safe.
 /// </summary>
 /// <param name="resolve">Puts the secrets into settings.</param>
-internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, IReadOnlyDictionary<string, string?>> resolve)
+internal sealed class SecretsWatcher(
+    Func<IReadOnlyDictionary<string, string?>, IReadOnlyDictionary<string, string?>> resolve)
 {
     private readonly Dictionary<string, (long Version, string Digest)> _digests = [];
 
-    /// <summary>Remembers the secrets with which a connector starts. Later calls with the same settings change nothing.</summary>
+    /// <summary>
+    /// Remembers the secrets with which a connector starts. Later calls with the same settings change nothing.
+    /// </summary>
     public void StartWatching(ConnectorConfig connector)
     {
         if (!_digests.TryGetValue(connector.Name, out var seen) || seen.Version != connector.Version)
@@ -22,12 +26,14 @@ internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, 
     }
 
     /// <returns>
-    /// Whether a secret has changed since the last call. False if the settings have changed, because that restarts the connector anyway.
+    /// Whether a secret has changed since the last call. False if the settings have changed, because that restarts the
+    /// connector anyway.
     /// </returns>
     public bool CheckForChange(ConnectorConfig connector)
     {
         var reloads = connector.Settings.GetValueOrDefault(ConnectorSettings.Reload) != ConnectorSettings.NoReload;
-        var hasReferences = connector.Settings.Values.Any(value => value?.Contains("${", StringComparison.Ordinal) == true);
+        var hasReferences = connector.Settings.Values.Any(
+            value => value?.Contains("${", StringComparison.Ordinal) == true);
         if (!reloads || !hasReferences)
         {
             return false;
@@ -44,7 +50,9 @@ internal sealed class SecretsWatcher(Func<IReadOnlyDictionary<string, string?>, 
             return false;
         }
 
-        var hasChanged = _digests.TryGetValue(connector.Name, out var seen) && seen.Version == connector.Version && seen.Digest != digest;
+        var hasChanged = _digests.TryGetValue(connector.Name, out var seen)
+            && seen.Version == connector.Version
+            && seen.Digest != digest;
         _digests[connector.Name] = (connector.Version, digest);
         return hasChanged;
     }

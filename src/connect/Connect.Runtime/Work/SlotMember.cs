@@ -8,7 +8,10 @@ namespace Milena.Connect.Runtime;
 /// <param name="own">Called with newly assigned slots.</param>
 /// <param name="release">Called with revoked slots. No other worker gets them before it has completed.</param>
 internal sealed partial class SlotMember(
-    MilenaClient client, ConnectOptions options, Func<IReadOnlyList<int>, Task> own, Func<IReadOnlyList<int>, Task> release,
+    MilenaClient client,
+    ConnectOptions options,
+    Func<IReadOnlyList<int>, Task> own,
+    Func<IReadOnlyList<int>, Task> release,
     ILogger logger) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
@@ -17,8 +20,9 @@ internal sealed partial class SlotMember(
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = SupervisedLoop.Restarts((error, pause) => Failed(logger, error, options.Group, pause))
-        .WithBackoff(RetryBackoff, MaxRetryBackoff).Start(MaintainMembershipAsync, _stopping.Token);
+    public void Start() =>
+        _running = SupervisedLoop.Restarts((error, pause) => Failed(logger, error, options.Group, pause))
+            .WithBackoff(RetryBackoff, MaxRetryBackoff).Start(MaintainMembershipAsync, _stopping.Token);
 
     /// <summary>Releases all slots, and then leaves the group.</summary>
     public async ValueTask DisposeAsync()
@@ -61,9 +65,12 @@ internal sealed partial class SlotMember(
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "This worker has no place in the group {Group}, and tries again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "This worker has no place in the group {Group}, and tries again: {Reason}")]
     private static partial void NotShared(ILogger log, string group, string reason);
 
-    [LoggerMessage(Level = LogLevel.Error, Message = "This worker has failed as a member of the group {Group}, and joins again in {Pause}")]
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "This worker has failed as a member of the group {Group}, and joins again in {Pause}")]
     private static partial void Failed(ILogger log, Exception error, string group, TimeSpan pause);
 }

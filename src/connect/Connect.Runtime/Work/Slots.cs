@@ -1,11 +1,12 @@
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Maps a connector or task to a slot. Each slot is a partition of the offsets topic, and the workers divide the slots as a consumer group.
+/// Maps a connector or task to a slot. Each slot is a partition of the offsets topic, and the workers divide the slots
+/// as a consumer group.
 /// </summary>
 /// <remarks>
-/// A job's slot never changes, so a job moves only with its slot, when a worker joins or leaves. The tasks of one connector get consecutive slots,
-/// which spreads them over the workers.
+/// A job's slot never changes, so a job moves only with its slot, when a worker joins or leaves. The tasks of one
+/// connector get consecutive slots, which spreads them over the workers.
 /// </remarks>
 internal static class Slots
 {

@@ -5,8 +5,11 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes the statuses of this worker's jobs. Of several changes in a row, only the last one is written.</summary>
-internal sealed partial class StatusPublisher(ConnectStore store, string worker, TimeProvider time, ILogger logger) : IAsyncDisposable
+/// <summary>
+/// Writes the statuses of this worker's jobs. Of several changes in a row, only the last one is written.
+/// </summary>
+internal sealed partial class StatusPublisher(ConnectStore store, string worker, TimeProvider time, ILogger logger)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
 
@@ -32,7 +35,8 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     public string Worker => worker;
 
     public IEnumerable<JobId> RunningTasks =>
-        _statuses.Where(job => job.Key.Task is not null && job.Value.State == PluginStatus.Running).Select(job => job.Key);
+        _statuses.Where(job => job.Key.Task is not null && job.Value.State == PluginStatus.Running)
+            .Select(job => job.Key);
 
     /// <summary>The state that this worker has last given a job, written or not; null for none.</summary>
     public string? StateOf(JobId job) => _statuses.GetValueOrDefault(job)?.State;
@@ -108,7 +112,9 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         }
     }
 
-    /// <summary>Lets a connector's topics be noted again, after their list was reset or the connector was deleted.</summary>
+    /// <summary>
+    /// Lets a connector's topics be noted again, after their list was reset or the connector was deleted.
+    /// </summary>
     public void ForgetTopics(string connector)
     {
         foreach (var key in _topics.Keys.Where(entry => entry.Connector == connector))
@@ -118,7 +124,8 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     }
 
     /// <summary>
-    /// Completes when all earlier statuses are written, or after a timeout: other workers are waiting to take over this worker's jobs.
+    /// Completes when all earlier statuses are written, or after a timeout: other workers are waiting to take over this
+    /// worker's jobs.
     /// </summary>
     public async Task FlushAsync(TimeSpan timeout)
     {
@@ -126,7 +133,9 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         timeoutSource.CancelAfter(timeout);
         while (!_pendingRecords.IsEmpty && !timeoutSource.IsCancellationRequested)
         {
-            await WritePendingAsync().WaitAsync(timeoutSource.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WritePendingAsync()
+                .WaitAsync(timeoutSource.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -140,12 +149,16 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         _writeLock.Dispose();
     }
 
-    /// <summary>Takes a lock, because a plug-in and its actor change a status at once, and the older status must not be written last.</summary>
+    /// <summary>
+    /// Takes a lock, because a plug-in and its actor change a status at once, and the older status must not be written
+    /// last.
+    /// </summary>
     private void UpdateStatus(JobId job, Func<PluginStatus, PluginStatus> change)
     {
         lock (_statusLock)
         {
-            var previous = _statuses.GetValueOrDefault(job) ?? new PluginStatus(PluginStatus.Running, worker, null, null);
+            var previous = _statuses.GetValueOrDefault(job)
+                ?? new PluginStatus(PluginStatus.Running, worker, null, null);
             var status = change(previous);
             _statuses[job] = status;
             Post(StatusReplay.CreateStatusRecord(job.Connector, job.Task, status, _generation));
@@ -195,6 +208,7 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Statuses of connectors cannot be written, and are tried again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "Statuses of connectors cannot be written, and are tried again: {Reason}")]
     private static partial void NotWritten(ILogger log, string reason);
 }

@@ -5,9 +5,9 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Keeps zombie tasks from writing, such as those of a worker that the others consider dead.</summary>
 /// <remarks>
-/// A task's transactional id follows from its index, so each run fences the previous one. When the work is divided again, a task may get the work of
-/// another. Then all earlier tasks are fenced before any new one starts. The worker that runs the connector does that, and records it in the config
-/// topic, where the tasks wait for it.
+/// A task's transactional id follows from its index, so each run fences the previous one. When the work is divided
+/// again, a task may get the work of another. Then all earlier tasks are fenced before any new one starts. The worker
+/// that runs the connector does that, and records it in the config topic, where the tasks wait for it.
 /// </remarks>
 internal sealed class TaskFence(MilenaClient client, ConnectStore store, string group)
 {
@@ -39,7 +39,8 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
             result.ThrowIfFailed();
         }
 
-        await store.WriteConfigsAsync([ConfigReplay.CreateFencingRecord(connector, config.Tasks.Length, config.TasksVersion)], cancellation);
+        await store.WriteConfigsAsync(
+            [ConfigReplay.CreateFencingRecord(connector, config.Tasks.Length, config.TasksVersion)], cancellation);
         // Check again: another worker may have written a newer task set and its fencing record before this write.
         await FenceAsync(connector, always: false, cancellation);
     }
@@ -53,7 +54,8 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
             store.ConfigsChanged += OnConfigsChanged;
             try
             {
-                if (store.Connectors.GetValueOrDefault(task.Connector) is not { } config || config.FencedVersion >= task.Version)
+                if (store.Connectors.GetValueOrDefault(task.Connector) is not { } config
+                    || config.FencedVersion >= task.Version)
                 {
                     return;
                 }
@@ -70,8 +72,8 @@ internal sealed class TaskFence(MilenaClient client, ConnectStore store, string 
     }
 
     /// <summary>
-    /// Checks that the task still belongs to the newest task set. Call it after the task has taken over its transactional id: from then
-    /// on, a newer set fences it.
+    /// Checks that the task still belongs to the newest task set. Call it after the task has taken over its
+    /// transactional id: from then on, a newer set fences it.
     /// </summary>
     /// <exception cref="ConnectException">The task was replaced.</exception>
     public async Task CheckAsync(TaskSetup task, CancellationToken cancellation)

@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Measures the rates of this worker's running tasks, and writes them to the status topic, so that every worker can report them.</summary>
+/// <summary>
+/// Measures the rates of this worker's running tasks, and writes them to the status topic, so that every worker can
+/// report them.
+/// </summary>
 internal sealed class TaskRates : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
@@ -22,11 +25,13 @@ internal sealed class TaskRates : IDisposable
         _timer = time.CreateTimer(_ => PublishRates(), null, Interval, Interval);
     }
 
-    public void AddRead(TaskSetup task, int records) => GetOrCreateMeter(new JobId(task.Connector, task.Index)).Add(records);
+    public void AddRead(TaskSetup task, int records) =>
+        GetOrCreateMeter(new JobId(task.Connector, task.Index)).Add(records);
 
     public void Dispose() => _timer.Dispose();
 
-    private RateMeter GetOrCreateMeter(JobId task) => _meters.GetOrAdd(task, static (_, time) => new RateMeter(time), _time);
+    private RateMeter GetOrCreateMeter(JobId task) =>
+        _meters.GetOrAdd(task, static (_, time) => new RateMeter(time), _time);
 
     private void PublishRates()
     {
@@ -40,7 +45,8 @@ internal sealed class TaskRates : IDisposable
             }
 
             // The comparison with the topic also repairs a late write of the task's previous worker.
-            foreach (var task in running.Where(task => _store.Statuses.Find(task.Connector, task.Task)?.Worker == _publisher.Worker))
+            foreach (var task in running.Where(
+                task => _store.Statuses.Find(task.Connector, task.Task)?.Worker == _publisher.Worker))
             {
                 if (GetOrCreateMeter(task).Sample() is { } rate && rate != _store.Statuses.FindRate(task))
                 {

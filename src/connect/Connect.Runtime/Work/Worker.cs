@@ -8,8 +8,12 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A worker: knows all connectors, and runs its share of them. A standalone worker has no group, and runs all.</summary>
-/// <remarks>It costs almost nothing without connectors: it loads plug-ins and joins the group only when that is first needed.</remarks>
+/// <summary>
+/// A worker: knows all connectors, and runs its share of them. A standalone worker has no group, and runs all.
+/// </summary>
+/// <remarks>
+/// It costs almost nothing without connectors: it loads plug-ins and joins the group only when that is first needed.
+/// </remarks>
 internal sealed partial class Worker : IAsyncDisposable
 {
     /// <summary>How often a worker without connectors checks whether another worker has created the topics.</summary>
@@ -44,7 +48,12 @@ internal sealed partial class Worker : IAsyncDisposable
 
     /// <param name="address">The host and port of this worker's REST interface, as shown in statuses.</param>
     public Worker(
-        MilenaClient client, ISchemaRegistry? schemas, ActorSystem system, string address, ConnectOptions options, ILoggerFactory logs,
+        MilenaClient client,
+        ISchemaRegistry? schemas,
+        ActorSystem system,
+        string address,
+        ConnectOptions options,
+        ILoggerFactory logs,
         TimeProvider time)
     {
         _client = client;
@@ -120,15 +129,22 @@ internal sealed partial class Worker : IAsyncDisposable
     public void Start()
     {
         Packages?.Start();
-        _opening = SupervisedLoop.Restarts(OnFailure).WithBackoff(RetryBackoff, RetryBackoff).Start(OpenStoreAndJoinAsync, _stopping.Token);
+        _opening = SupervisedLoop.Restarts(OnFailure)
+            .WithBackoff(RetryBackoff, RetryBackoff)
+            .Start(OpenStoreAndJoinAsync, _stopping.Token);
     }
 
     /// <summary>Completes when the topics are read, or it is known that there are none.</summary>
-    /// <exception cref="TimeoutException">That took longer than <see cref="ConnectOptions.RequestTimeout"/>.</exception>
-    public Task WhenOpenAsync(CancellationToken cancellation) => _opened.Task.WaitAsync(_options.RequestTimeout, cancellation);
+    /// <exception cref="TimeoutException">
+    /// That took longer than <see cref="ConnectOptions.RequestTimeout"/>.
+    /// </exception>
+    public Task WhenOpenAsync(CancellationToken cancellation) =>
+        _opened.Task.WaitAsync(_options.RequestTimeout, cancellation);
 
     /// <summary>Creates the missing topics, for the first connector.</summary>
-    /// <exception cref="TimeoutException">That took longer than <see cref="ConnectOptions.RequestTimeout"/>.</exception>
+    /// <exception cref="TimeoutException">
+    /// That took longer than <see cref="ConnectOptions.RequestTimeout"/>.
+    /// </exception>
     public async Task CreateTopicsAsync(CancellationToken cancellation)
     {
         await Store.OpenAsync(cancellation).WaitAsync(_options.RequestTimeout, cancellation);
@@ -208,7 +224,8 @@ internal sealed partial class Worker : IAsyncDisposable
 
     private void OnFailure(Exception error, TimeSpan pause)
     {
-        // Log a repeated error only at every power of two, because an error such as a missing permission lasts until it is fixed.
+        // Log a repeated error only at every power of two, because an error such as a missing permission lasts until it
+        // is fixed.
         var times = _lastFailure.Reason == error.Message ? _lastFailure.Times + 1 : 1;
         _lastFailure = (error.Message, times);
         if (BitOperations.IsPow2(_lastFailure.Times))
@@ -223,7 +240,8 @@ internal sealed partial class Worker : IAsyncDisposable
         var slotCount = OnlySlot.Length;
         if (!IsStandalone)
         {
-            var offsetTopic = await _client.Admin.DescribeTopicAsync(_options.OffsetTopic, cancellation: _stopping.Token);
+            var offsetTopic =
+                await _client.Admin.DescribeTopicAsync(_options.OffsetTopic, cancellation: _stopping.Token);
             slotCount = offsetTopic.Partitions.Count;
         }
 
@@ -272,12 +290,14 @@ internal sealed partial class Worker : IAsyncDisposable
         }
         else
         {
-            // The tasks were asked to stop, but the actor that would report their end is gone. Wait for the shutdown timeout instead.
+            // The tasks were asked to stop, but the actor that would report their end is gone. Wait for the shutdown
+            // timeout instead.
             await Task.Delay(WorkerTimes.ReadShutdownTimeout(_options.Settings));
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "This worker cannot begin to run connectors, and tries again: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "This worker cannot begin to run connectors, and tries again: {Reason}")]
     private static partial void NotStarted(ILogger log, Exception? unexpected, string reason);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "A connector's secret may be wrong. {Sentence}")]

@@ -4,7 +4,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Keeps this worker's jobs running. After every change, it compares the configured jobs in its slots with the running ones.</summary>
+/// <summary>
+/// Keeps this worker's jobs running. After every change, it compares the configured jobs in its slots with the running
+/// ones.
+/// </summary>
 internal sealed partial class WorkerActor : ReceiveActor
 {
     private readonly ConnectStore _store;
@@ -21,7 +24,8 @@ internal sealed partial class WorkerActor : ReceiveActor
     /// <summary>Requests that wait until no job runs in some slots.</summary>
     private readonly List<(IActorRef ReplyTo, IReadOnlyCollection<int> Slots)> _releases = [];
 
-    public WorkerActor(ConnectStore store, WorkerDependencies parts, StatusPublisher publisher, ConnectOptions options, int slotCount)
+    public WorkerActor(
+        ConnectStore store, WorkerDependencies parts, StatusPublisher publisher, ConnectOptions options, int slotCount)
     {
         _store = store;
         _dependencies = parts;
@@ -59,7 +63,8 @@ internal sealed partial class WorkerActor : ReceiveActor
     }
 
     /// <summary>
-    /// A job actor restarts its job itself. An exception in an actor is a bug of the worker, and must not stop the actor's siblings.
+    /// A job actor restarts its job itself. An exception in an actor is a bug of the worker, and must not stop the
+    /// actor's siblings.
     /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Restart);
 
@@ -76,7 +81,10 @@ internal sealed partial class WorkerActor : ReceiveActor
 
     /// <summary>The connectors of which this worker runs a job.</summary>
     private IEnumerable<ConnectorConfig> ListLocalConnectors() =>
-        _jobs.Keys.Select(job => job.Connector).Distinct().Select(name => _store.Connectors.GetValueOrDefault(name)).OfType<ConnectorConfig>();
+        _jobs.Keys.Select(job => job.Connector)
+            .Distinct()
+            .Select(name => _store.Connectors.GetValueOrDefault(name))
+            .OfType<ConnectorConfig>();
 
     private void ReconcileJobs()
     {
@@ -112,7 +120,8 @@ internal sealed partial class WorkerActor : ReceiveActor
         if (!_jobs.TryGetValue(job, out var actor))
         {
             var logger = _dependencies.Logs.CreateLogger("Milena.Connect");
-            var props = Props.Create(() => new JobActor(job, _publisher, _dependencies.Failures!, _dependencies.Drops!, _options, logger));
+            var props = Props.Create(
+                () => new JobActor(job, _publisher, _dependencies.Failures!, _dependencies.Drops!, _options, logger));
             actor = Context.ActorOf(props);
             Context.Watch(actor);
             _jobs[job] = actor;
@@ -129,7 +138,8 @@ internal sealed partial class WorkerActor : ReceiveActor
             var id = new JobId(connector.Name, null);
             if (IsAssignedHere(id))
             {
-                yield return new JobSpec(id, connector.Version, isPaused, () => new ConnectorJob(connector, _dependencies, _store));
+                yield return new JobSpec(
+                    id, connector.Version, isPaused, () => new ConnectorJob(connector, _dependencies, _store));
             }
 
             for (var index = 0; index < connector.Tasks.Length; index++)
@@ -138,7 +148,8 @@ internal sealed partial class WorkerActor : ReceiveActor
                 var settings = connector.Tasks[index];
                 if (IsAssignedHere(task))
                 {
-                    yield return new JobSpec(task, connector.TasksVersion, isPaused, () => CreateTask(task, connector, settings));
+                    yield return new JobSpec(
+                        task, connector.TasksVersion, isPaused, () => CreateTask(task, connector, settings));
                 }
             }
         }
@@ -147,9 +158,15 @@ internal sealed partial class WorkerActor : ReceiveActor
     /// <summary>Runs on the job's thread, not on the actor's.</summary>
     private IJob CreateTask(JobId task, ConnectorConfig connector, IReadOnlyDictionary<string, string?> settings)
     {
-        _dependencies.Secrets.Set(task, new ConnectorSecrets(connector.Settings.SetItems(settings), _dependencies).CreateRedactor());
+        _dependencies.Secrets.Set(
+            task, new ConnectorSecrets(connector.Settings.SetItems(settings), _dependencies).CreateRedactor());
         return TaskRunners.Create(
-            new TaskSetup(connector.Name, task.Task!.Value, _dependencies.Resolve(connector.Settings), _dependencies.Resolve(settings), _dependencies)
+            new TaskSetup(
+                connector.Name,
+                task.Task!.Value,
+                _dependencies.Resolve(connector.Settings),
+                _dependencies.Resolve(settings),
+                _dependencies)
             {
                 Version = connector.TasksVersion
             });
@@ -204,11 +221,14 @@ internal sealed partial class WorkerActor : ReceiveActor
     {
         var job = new JobId(connector, null);
 
-        // After a short run, the store may still have the state of the previous stop, while that of the run is on its way.
-        var isShown = _store.Statuses.Find(connector, null)?.State == PluginStatus.Stopped && _publisher.StateOf(job) is null or PluginStatus.Stopped;
+        // After a short run, the store may still have the state of the previous stop, while that of the run is on its
+        // way.
+        var isShown = _store.Statuses.Find(connector, null)?.State == PluginStatus.Stopped
+            && _publisher.StateOf(job) is null or PluginStatus.Stopped;
         if (IsAssignedHere(job) && !_jobs.ContainsKey(job) && !isShown)
         {
-            var className = _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class);
+            var className =
+                _store.Connectors.GetValueOrDefault(connector)?.Settings.GetValueOrDefault(ConnectorSettings.Class);
             var version = className is null ? null : _dependencies.Plugins.FindConnector(className)?.Version;
             _publisher.Set(job, PluginStatus.Stopped, version: version);
         }
@@ -233,7 +253,8 @@ internal sealed partial class WorkerActor : ReceiveActor
     private bool HasJobsInSlots(IReadOnlyCollection<int> slots) =>
         _jobs.Keys.Any(job => slots.Contains(Slots.Of(job, _slotCount)));
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "A secret of the connector {Connector} has changed: it restarts")]
+    [LoggerMessage(
+        Level = LogLevel.Information, Message = "A secret of the connector {Connector} has changed: it restarts")]
     private static partial void HasNewSecret(ILogger log, string connector);
 
     public sealed record Own(IReadOnlyCollection<int> Slots);

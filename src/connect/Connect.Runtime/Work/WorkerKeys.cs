@@ -3,43 +3,71 @@ using Milena.Settings;
 namespace Milena.Connect.Runtime;
 
 /// <summary>The keys of a worker's settings.</summary>
-/// <remarks>The keys of its converters are checked with each connector, because only then are plug-ins loaded.</remarks>
+/// <remarks>
+/// The keys of its converters are checked with each connector, because only then are plug-ins loaded.
+/// </remarks>
 internal static class WorkerKeys
 {
-    private static readonly string[] ClientPrefixes = ["", ClientSettings.WorkersProducer, ClientSettings.WorkersConsumer, "admin."];
+    private static readonly string[] ClientPrefixes =
+        ["", ClientSettings.WorkersProducer, ClientSettings.WorkersConsumer, "admin."];
 
     private static readonly string[] StoragePrefixes = ["config.storage.", "offset.storage.", "status.storage."];
 
     private static readonly string[] CommonKeys =
     [
-        ConnectorSettings.KeyConverter, ConnectorSettings.ValueConverter, ConnectorSettings.HeaderConverter,
-        $"{ConnectorSettings.KeyConverter}.*", $"{ConnectorSettings.ValueConverter}.*", $"{ConnectorSettings.HeaderConverter}.*",
-        "config.providers", "config.providers.*.class", "config.providers.*.param.allowed.paths", "config.providers.*.param.allowlist.pattern",
-        "connector.client.config.override.allowlist", "connector.client.config.override.policy", "exactly.once.source.support",
-        "offset.flush.interval.ms", "task.shutdown.graceful.timeout.ms", "topic.creation.enable",
+        ConnectorSettings.KeyConverter,
+        ConnectorSettings.ValueConverter,
+        ConnectorSettings.HeaderConverter,
+        $"{ConnectorSettings.KeyConverter}.*",
+        $"{ConnectorSettings.ValueConverter}.*",
+        $"{ConnectorSettings.HeaderConverter}.*",
+        "config.providers",
+        "config.providers.*.class",
+        "config.providers.*.param.allowed.paths",
+        "config.providers.*.param.allowlist.pattern",
+        "connector.client.config.override.allowlist",
+        "connector.client.config.override.policy",
+        "exactly.once.source.support",
+        "offset.flush.interval.ms",
+        "task.shutdown.graceful.timeout.ms",
+        "topic.creation.enable",
         .. ClientKeys.Under(ClientSettings.WorkersProducer, ClientSettings.ProducerKeys),
         .. ClientKeys.Under(ClientSettings.WorkersConsumer, ClientSettings.ConsumerKeys),
     ];
 
-    private static readonly string[] DistributedKeys = ["group.id", .. StoragePrefixes.Select(storage => $"{storage}topic")];
+    private static readonly string[] DistributedKeys =
+        ["group.id", .. StoragePrefixes.Select(storage => $"{storage}topic")];
 
     private static readonly string[] KafkaWorkerKeys =
     [
-        .. DistributedKeys, OffsetFile.Setting, "listeners", "offset.flush.timeout.ms", "plugin.discovery", "plugin.path", "rest.*",
+        .. DistributedKeys,
+        OffsetFile.Setting,
+        "listeners",
+        "offset.flush.timeout.ms",
+        "plugin.discovery",
+        "plugin.path",
+        "rest.*",
         .. StoragePrefixes.SelectMany(storage => ClientKeys.Under(storage, ["partitions", "replication.factor"])),
         .. ClientPrefixes.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
     ];
 
-    /// <summary>The command that runs a standalone worker reads its cluster, its login, its address and its plug-ins from the same file.</summary>
+    /// <summary>
+    /// The command that runs a standalone worker reads its cluster, its login, its address and its plug-ins from the
+    /// same file.
+    /// </summary>
     public static KnownKeys Standalone => new(
     [
         .. CommonKeys, OffsetFile.Setting, "listeners", "plugin.path",
-        .. ClientPrefixes.SelectMany(client => ClientKeys.Under(client, ClientKeys.Security.Append("bootstrap.servers"))),
+        .. ClientPrefixes.SelectMany(
+            client => ClientKeys.Under(client, ClientKeys.Security.Append("bootstrap.servers"))),
     ])
     {
         WithoutEffect = new(KafkaWorkerKeys),
     };
 
     public static KnownKeys OfNode(string prefix) =>
-        new(ClientKeys.Under(prefix, [.. CommonKeys, .. DistributedKeys])) { WithoutEffect = new(ClientKeys.Under(prefix, KafkaWorkerKeys)) };
+        new(ClientKeys.Under(prefix, [.. CommonKeys, .. DistributedKeys]))
+        {
+            WithoutEffect = new(ClientKeys.Under(prefix, KafkaWorkerKeys)),
+        };
 }

@@ -8,11 +8,13 @@ internal static class WorkerTimes
 {
     /// <summary>How long a plug-in may take to stop.</summary>
     /// <exception cref="ConfigException">The setting is not a number.</exception>
-    public static TimeSpan ReadShutdownTimeout(IReadOnlyDictionary<string, string?> worker) => ReadDuration(worker, "task.shutdown.graceful.timeout.ms", 5000);
+    public static TimeSpan ReadShutdownTimeout(IReadOnlyDictionary<string, string?> worker) =>
+        ReadDuration(worker, "task.shutdown.graceful.timeout.ms", 5000);
 
     /// <summary>How often offsets are stored.</summary>
     /// <exception cref="ConfigException">The setting is not a number.</exception>
-    public static TimeSpan ReadFlushInterval(IReadOnlyDictionary<string, string?> worker) => ReadDuration(worker, "offset.flush.interval.ms", 60_000);
+    public static TimeSpan ReadFlushInterval(IReadOnlyDictionary<string, string?> worker) =>
+        ReadDuration(worker, "offset.flush.interval.ms", 60_000);
 
     private static TimeSpan ReadDuration(IReadOnlyDictionary<string, string?> worker, string name, int defaultMs)
     {

@@ -36,26 +36,41 @@ internal static class ChangeConfig
     public const string Records = "Records";
 
     /// <summary>
-    /// Debezium's settings that change records or hide data, and are not supported. They are refused, because ignoring them would write what
-    /// the user does not want.
+    /// Debezium's settings that change records or hide data, and are not supported. They are refused, because ignoring
+    /// them would write what the user does not want.
     /// </summary>
     private static readonly string[] UnsupportedPrefixes =
     [
-        "table.whitelist", "table.blacklist", "schema.whitelist", "schema.blacklist", "column.whitelist", "column.blacklist", "column.mask.",
+        "table.whitelist", "table.blacklist", "schema.whitelist", "schema.blacklist", "column.whitelist",
+        "column.blacklist", "column.mask.",
         "column.truncate.", "converters",
         "message.key.columns", "snapshot.select.statement.overrides", "topic.naming.strategy", "post.processors",
         "topic.delimiter", "topic.transaction",
     ];
 
-    /// <summary>The prefixes of Debezium's settings for its schema history, its queue and its driver, which these connectors do not have.</summary>
+    /// <summary>
+    /// The prefixes of Debezium's settings for its schema history, its queue and its driver, which these connectors do
+    /// not have.
+    /// </summary>
     private static readonly string[] IgnoredPrefixes =
-        ["schema.history.internal", "database.history", "database.allowPublicKeyRetrieval", "max.queue.size", "poll.interval.ms"];
+        [
+            "schema.history.internal",
+            "database.history",
+            "database.allowPublicKeyRetrieval",
+            "max.queue.size",
+            "poll.interval.ms",
+        ];
 
     /// <param name="port">The default.</param>
     /// <param name="user">Describes the rights that the user needs.</param>
     public static IEnumerable<ConfigKey> ConnectionKeys(string port, string user) =>
     [
-        new(Host, ConfigType.String, "The server's name or address.") { IsRequired = true, Importance = ConfigImportance.High, Group = Connection },
+        new(Host, ConfigType.String, "The server's name or address.")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            Group = Connection,
+        },
         new(Port, ConfigType.Int, "The server's port.")
         {
             Default = port, Importance = ConfigImportance.High, Group = Connection,
@@ -65,7 +80,11 @@ internal static class ChangeConfig
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = Connection
         },
-        new(Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = Connection },
+        new(Secret, ConfigType.Password, "The user's password.")
+        {
+            Importance = ConfigImportance.High,
+            Group = Connection,
+        },
     ];
 
     /// <param name="table">The form of a table's full name, such as SCHEMA.TABLE.</param>
@@ -163,14 +182,22 @@ internal static class ChangeConfig
         },
     ];
 
-    /// <summary>The keys that are no part of the definition, and are refused or read: see <see cref="Connector.OtherKeys"/>.</summary>
-    public static IEnumerable<string> OtherKeys => UnsupportedPrefixes.Concat(IgnoredPrefixes).Select(start => $"{start}*");
+    /// <summary>
+    /// The keys that are no part of the definition, and are refused or read: see <see cref="Connector.OtherKeys"/>.
+    /// </summary>
+    public static IEnumerable<string> OtherKeys =>
+        UnsupportedPrefixes.Concat(IgnoredPrefixes).Select(start => $"{start}*");
 
     /// <summary>The keys of a configuration that only Debezium needs.</summary>
-    public static IEnumerable<string> FindUnneeded(ConfigValues config, ConfigDefinition definition) => config.Settings.Keys
-        .Where(name => definition.Find(name) is null && IgnoredPrefixes.Any(start => name.StartsWith(start, StringComparison.Ordinal)));
+    public static IEnumerable<string> FindUnneeded(ConfigValues config, ConfigDefinition definition) =>
+        config.Settings.Keys
+            .Where(
+                name => definition.Find(name) is null
+                    && IgnoredPrefixes.Any(start => name.StartsWith(start, StringComparison.Ordinal)));
 
-    /// <summary>Says in the status which settings are ignored, and whether the converter makes values unreadable.</summary>
+    /// <summary>
+    /// Says in the status which settings are ignored, and whether the converter makes values unreadable.
+    /// </summary>
     public static void ReportNotes(IConnectorContext context, ConfigValues config, IEnumerable<string> withoutEffect)
     {
         var ignored = withoutEffect.Where(name => config.Settings.GetValueOrDefault(name) is not null).ToList();
@@ -196,7 +223,12 @@ internal static class ChangeConfig
             yield return new ConfigProblem(Prefix, $"The required setting \"{Prefix}\" is missing.");
         }
 
-        foreach (var (include, exclude) in new[] { (groupInclude, groupExclude), (TableInclude, TableExclude), (ColumnInclude, ColumnExclude) })
+        foreach (var (include, exclude) in new[]
+        {
+            (groupInclude, groupExclude),
+            (TableInclude, TableExclude),
+            (ColumnInclude, ColumnExclude),
+        })
         {
             if (config.Find(include) is { Length: > 0 } && config.Find(exclude) is { Length: > 0 })
             {
@@ -206,7 +238,8 @@ internal static class ChangeConfig
 
         foreach (var (name, value) in config.Settings)
         {
-            var isDefault = value is null or "" or "none" or "." or "transaction" or "io.debezium.schema.SchemaTopicNamingStrategy";
+            var isDefault =
+                value is null or "" or "none" or "." or "transaction" or "io.debezium.schema.SchemaTopicNamingStrategy";
             if (!isDefault && IsUnsupported(name))
             {
                 yield return CreateUnsupportedProblem(name, " Transforms may do the same.");
@@ -219,8 +252,9 @@ internal static class ChangeConfig
         names.Where(name => config.Settings.GetValueOrDefault(name) is { Length: > 0 } and not "false");
 
     /// <summary>A problem for each of these unsupported settings that is set.</summary>
-    public static IEnumerable<ConfigProblem> Reject(ConfigValues config, IEnumerable<string> names) => FindSet(config, names)
-        .Select(name => CreateUnsupportedProblem(name, ""));
+    public static IEnumerable<ConfigProblem> Reject(ConfigValues config, IEnumerable<string> names) =>
+        FindSet(config, names)
+            .Select(name => CreateUnsupportedProblem(name, ""));
 
     /// <summary>A list of patterns. Its type is string, because a pattern may contain a comma.</summary>
     public static ConfigKey List(string name, string documentation) =>
@@ -240,10 +274,11 @@ internal static class ChangeConfig
         return isValid ? null : "Only letters, digits, dots, underscores and hyphens are allowed";
     }
 
-    private static ConfigProblem CreateUnsupportedProblem(string name, string advice) => new(name, name.Split('.') switch
-    {
-        [var kind, "whitelist"] => $"{name} is not supported. Write {kind}.include.list.",
-        [var kind, "blacklist"] => $"{name} is not supported. Write {kind}.exclude.list.",
-        _ => $"{name} is not supported: without it, the records would not be what you expect.{advice}",
-    });
+    private static ConfigProblem CreateUnsupportedProblem(string name, string advice) =>
+        new(name, name.Split('.') switch
+        {
+            [var kind, "whitelist"] => $"{name} is not supported. Write {kind}.include.list.",
+            [var kind, "blacklist"] => $"{name} is not supported. Write {kind}.exclude.list.",
+            _ => $"{name} is not supported: without it, the records would not be what you expect.{advice}",
+        });
 }

@@ -1,6 +1,9 @@
 namespace Milena.Connectors.Changes;
 
-/// <summary>The base of the connectors that bring the changes of a database into topics. Only Milena's own connectors can derive from it.</summary>
+/// <summary>
+/// The base of the connectors that bring the changes of a database into topics. Only Milena's own connectors can derive
+/// from it.
+/// </summary>
 public abstract class ChangeConnector : SourceConnector
 {
     private protected ChangeConnector(ConfigDefinition config) => Config = config;
@@ -12,7 +15,8 @@ public abstract class ChangeConnector : SourceConnector
     /// <summary>The configuration with which the connector was started.</summary>
     private protected ConfigValues Started { get; private set; } = null!;
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         new([.. FindProblems(config)]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -28,12 +32,14 @@ public abstract class ChangeConnector : SourceConnector
     }
 
     /// <summary>A single task, because the database's log must be read in order.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([Started.Settings]);
 
     public override bool? IsExactlyOnce(ConfigValues config) => true;
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         Envelope.CheckPartition(partition);
         if (offset is not null)

@@ -1,22 +1,32 @@
 namespace Milena.Connectors.Changes;
 
 /// <summary>The settings that select tables and columns, and that shape their records.</summary>
-/// <param name="groupInclude">The setting that lists the schemas to read. Where a server has no schemas, its databases take their place.</param>
+/// <param name="groupInclude">
+/// The setting that lists the schemas to read. Where a server has no schemas, its databases take their place.
+/// </param>
 internal class ChangeSettings(ConfigValues config, string groupInclude, string groupExclude)
 {
     private readonly Patterns _schemas = new(config.Find(groupInclude), config.Find(groupExclude));
-    private readonly Patterns _tables = new(config.Find(ChangeConfig.TableInclude), config.Find(ChangeConfig.TableExclude));
-    private readonly Patterns _columns = new(config.Find(ChangeConfig.ColumnInclude), config.Find(ChangeConfig.ColumnExclude));
+    private readonly Patterns _tables =
+        new(config.Find(ChangeConfig.TableInclude), config.Find(ChangeConfig.TableExclude));
+    private readonly Patterns _columns =
+        new(config.Find(ChangeConfig.ColumnInclude), config.Find(ChangeConfig.ColumnExclude));
     private readonly Patterns _snapshotTables = new(config.Find(ChangeConfig.SnapshotTables), null);
-    private readonly HashSet<string> _skippedOperations = [.. config.GetList(ChangeConfig.Skipped).Select(text => text.ToLowerInvariant())];
-    private readonly bool _hasAvroSchemaNames = config.GetString(ChangeConfig.Names).Equals("avro", StringComparison.OrdinalIgnoreCase);
+    private readonly HashSet<string> _skippedOperations =
+        [.. config.GetList(ChangeConfig.Skipped).Select(text => text.ToLowerInvariant())];
+    private readonly bool _hasAvroSchemaNames = config.GetString(ChangeConfig.Names)
+        .Equals("avro", StringComparison.OrdinalIgnoreCase);
     private readonly bool _hasAvroFields = ReadLowerCase(config, ChangeConfig.FieldNames) == "avro";
 
     public ColumnMasks Masks { get; } = new(config.Settings);
 
-    public string Prefix { get; } = config.Find(ChangeConfig.Prefix) is { Length: > 0 } prefix ? prefix : config.GetString(ChangeConfig.OldPrefix);
+    public string Prefix { get; } = config.Find(ChangeConfig.Prefix) is { Length: > 0 } prefix
+        ? prefix
+        : config.GetString(ChangeConfig.OldPrefix);
 
-    /// <summary>The database, where it is a part of the names of topics and of the source partition; otherwise null.</summary>
+    /// <summary>
+    /// The database, where it is a part of the names of topics and of the source partition; otherwise null.
+    /// </summary>
     public string? NamedDatabase { get; protected init; }
 
     public string Snapshot { get; } = ReadLowerCase(config, ChangeConfig.Snapshot);
@@ -29,7 +39,14 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     /// <summary>The values of all settings that decide which tables have their rows read.</summary>
     public virtual string Scope => string.Join(
         '\n',
-        new[] { groupInclude, groupExclude, ChangeConfig.TableInclude, ChangeConfig.TableExclude, ChangeConfig.SnapshotTables }.Select(config.Find));
+        new[]
+        {
+            groupInclude,
+            groupExclude,
+            ChangeConfig.TableInclude,
+            ChangeConfig.TableExclude,
+            ChangeConfig.SnapshotTables,
+        }.Select(config.Find));
 
     public bool HasTombstones { get; } = config.GetBoolean(ChangeConfig.Tombstones);
 
@@ -45,13 +62,18 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public string HeartbeatTopic => $"{config.GetString(ChangeConfig.HeartbeatPrefix)}.{Prefix}";
 
-    public string? HeartbeatQuery { get; } = config.Find(ChangeConfig.HeartbeatQuery) is { Length: > 0 } query ? query : null;
+    public string? HeartbeatQuery { get; } = config.Find(ChangeConfig.HeartbeatQuery) is { Length: > 0 } query
+        ? query
+        : null;
 
     public int BatchRows { get; } = config.GetInt(ChangeConfig.BatchRows);
 
     public bool HasTable(string schema, string table) => _schemas.Has(schema) && _tables.Has($"{schema}.{table}");
 
-    /// <summary>The include patterns that match none of these tables, because of a typing error or a table that the server does not send.</summary>
+    /// <summary>
+    /// The include patterns that match none of these tables, because of a typing error or a table that the server does
+    /// not send.
+    /// </summary>
     public IReadOnlyList<string> FindUnused(IReadOnlyCollection<(string Schema, string Name)> tables)
     {
         var schemaPatterns = _schemas.FindUnused([.. tables.Select(table => table.Schema)]);
@@ -70,7 +92,8 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public bool Skips(string operation) => _skippedOperations.Contains(operation);
 
-    public string FullNameOf(string schema, string table) => NamedDatabase is null ? $"{schema}.{table}" : $"{NamedDatabase}.{schema}.{table}";
+    public string FullNameOf(string schema, string table) =>
+        NamedDatabase is null ? $"{schema}.{table}" : $"{NamedDatabase}.{schema}.{table}";
 
     /// <summary>The topic of a table. Letters that topics do not allow become underscores.</summary>
     public string TopicOf(string schema, string table)
@@ -80,14 +103,17 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     }
 
     /// <summary>The name of a schema.</summary>
-    public string NameOf(string name) => _hasAvroSchemaNames ? string.Join('.', name.Split('.').Select(ToAvroName)) : name;
+    public string NameOf(string name) =>
+        _hasAvroSchemaNames ? string.Join('.', name.Split('.').Select(ToAvroName)) : name;
 
     /// <summary>The name of a column's field.</summary>
     public string FieldOf(string column) => _hasAvroFields ? ToAvroName(column) : column;
 
-    protected static string ReadLowerCase(ConfigValues config, string name) => config.GetString(name).ToLowerInvariant();
+    protected static string ReadLowerCase(ConfigValues config, string name) =>
+        config.GetString(name).ToLowerInvariant();
 
-    private static bool IsAllowedInTopic(char letter) => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-';
+    private static bool IsAllowedInTopic(char letter) =>
+        char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-';
 
     private static string ToAvroName(string name)
     {

@@ -1,6 +1,9 @@
 namespace Milena.Connectors.Changes;
 
-/// <summary>Delivers the changes of one database. It makes batches and heartbeats, stores offsets, and connects again after a failure.</summary>
+/// <summary>
+/// Delivers the changes of one database. It makes batches and heartbeats, stores offsets, and connects again after a
+/// failure.
+/// </summary>
 internal abstract class ChangeTask : SourceTask
 {
     /// <summary>The subject of the status note that says why the server cannot be read.</summary>
@@ -10,8 +13,8 @@ internal abstract class ChangeTask : SourceTask
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The minimum time between storing offsets. It is short because a PostgreSQL server that shuts down waits until all it has sent is
-    /// confirmed, and a confirmation needs a stored offset.
+    /// The minimum time between storing offsets. It is short because a PostgreSQL server that shuts down waits until
+    /// all it has sent is confirmed, and a confirmation needs a stored offset.
     /// </summary>
     protected static readonly TimeSpan StoreEvery = TimeSpan.FromSeconds(1);
 
@@ -25,7 +28,9 @@ internal abstract class ChangeTask : SourceTask
     private IReadOnlyDictionary<string, object?>? _offset;
     private IReadOnlyDictionary<string, object?>? _storedOffset;
 
-    /// <summary>The snapshot progress at the last record taken from the source. The source itself may be one record ahead.</summary>
+    /// <summary>
+    /// The snapshot progress at the last record taken from the source. The source itself may be one record ahead.
+    /// </summary>
     private SnapshotProgress.Stored? _progress;
     private long _nextHeartbeat;
     private long _nextStore;
@@ -44,7 +49,9 @@ internal abstract class ChangeTask : SourceTask
     /// <summary>Call it from <see cref="SourceTask.StartAsync"/>.</summary>
     /// <param name="open">Makes the source from the stored offset, which is null for the first run.</param>
     protected async Task StartAsync(
-        ISourceTaskContext context, ChangeSettings settings, Func<IReadOnlyDictionary<string, object?>?, IChangeSource> open,
+        ISourceTaskContext context,
+        ChangeSettings settings,
+        Func<IReadOnlyDictionary<string, object?>?, IChangeSource> open,
         CancellationToken cancellation)
     {
         _context = context;
@@ -113,7 +120,8 @@ internal abstract class ChangeTask : SourceTask
 
     private bool IsHeartbeatDue()
     {
-        // Send no heartbeat while disconnected: another run may still be reading, and the heartbeat would overwrite its newer offset.
+        // Send no heartbeat while disconnected: another run may still be reading, and the heartbeat would overwrite its
+        // newer offset.
         var sendsHeartbeats = _settings.HeartbeatInterval > TimeSpan.Zero && !_isDisconnected && !_context.IsPreview;
         return sendsHeartbeats && Environment.TickCount64 >= _nextHeartbeat;
     }
@@ -197,7 +205,8 @@ internal abstract class ChangeTask : SourceTask
         return SourceRecord.OfOffset(_envelope.Partition, _offset);
     }
 
-    private async Task<SourceRecord> RunHeartbeatAsync(IReadOnlyDictionary<string, object?> offset, CancellationToken cancellation)
+    private async Task<SourceRecord> RunHeartbeatAsync(
+        IReadOnlyDictionary<string, object?> offset, CancellationToken cancellation)
     {
         if (_settings.HeartbeatQuery is { } query)
         {
@@ -212,8 +221,8 @@ internal abstract class ChangeTask : SourceTask
             }
             catch (Exception e) when (_source!.IsServerError(e))
             {
-                // Keep reading changes. A reconnect would drop the record that waits for the next poll, which already counts as delivered
-                // and would never arrive.
+                // Keep reading changes. A reconnect would drop the record that waits for the next poll, which already
+                // counts as delivered and would never arrive.
                 _hasFailedHeartbeat = true;
                 _context.ReportStatus("heartbeat", $"{ChangeConfig.HeartbeatQuery} fails: {e.Message}");
             }

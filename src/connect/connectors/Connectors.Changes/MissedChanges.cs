@@ -2,17 +2,22 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>Decides by the snapshot mode what follows when changes are missed: the task fails, or it reads all rows again.</summary>
+/// <summary>
+/// Decides by the snapshot mode what follows when changes are missed: the task fails, or it reads all rows again.
+/// </summary>
 /// <param name="forget">Makes the source forget its position, so that its next read begins with a snapshot.</param>
 internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext context, Action forget)
 {
     /// <summary>Says in the status that a snapshot takes the place of missed changes.</summary>
     public void Report(string reason) => context.ReportStatus(
-        "missed", $"Changes are missed: {reason}. All rows were read again. Rows that were deleted meanwhile stay in their topics.");
+        "missed",
+        $"Changes are missed: {reason}. All rows were read again. Rows that were deleted meanwhile stay in their topics.");
 
     /// <param name="findReason">The reason, if an error of the server means that changes are missed.</param>
     public async IAsyncEnumerable<SourceRecord> WatchAsync(
-        IAsyncEnumerable<SourceRecord> source, Func<Exception, string?>? findReason, [EnumeratorCancellation] CancellationToken cancellation)
+        IAsyncEnumerable<SourceRecord> source,
+        Func<Exception, string?>? findReason,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var records = source.GetAsyncEnumerator(cancellation);
         while (await MoveNextCheckedAsync(records, findReason))
@@ -21,7 +26,8 @@ internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext 
         }
     }
 
-    private async ValueTask<bool> MoveNextCheckedAsync(IAsyncEnumerator<SourceRecord> records, Func<Exception, string?>? findReason)
+    private async ValueTask<bool> MoveNextCheckedAsync(
+        IAsyncEnumerator<SourceRecord> records, Func<Exception, string?>? findReason)
     {
         try
         {

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Connectors.Changes;
 
 /// <summary>
-/// Matches names against an include list and an exclude list. Each pattern must match the whole name, ignoring case. Commas separate patterns; a
-/// comma after a backslash is part of a pattern.
+/// Matches names against an include list and an exclude list. Each pattern must match the whole name, ignoring case.
+/// Commas separate patterns; a comma after a backslash is part of a pattern.
 /// </summary>
 internal sealed partial class Patterns(string? include, string? exclude)
 {
@@ -24,7 +24,9 @@ internal sealed partial class Patterns(string? include, string? exclude)
 
     /// <summary>The include patterns that match none of these names.</summary>
     public IEnumerable<string> FindUnused(IReadOnlyCollection<string> names) =>
-        (_include ?? []).Where(pattern => !names.Any(pattern.IsMatch)).Select(pattern => pattern.ToString()[Begin.Length..^End.Length]);
+        (_include ?? [])
+            .Where(pattern => !names.Any(pattern.IsMatch))
+            .Select(pattern => pattern.ToString()[Begin.Length..^End.Length]);
 
     public static string? FindProblem(string list)
     {
@@ -41,8 +43,13 @@ internal sealed partial class Patterns(string? include, string? exclude)
 
     private static List<Regex> Compile(string list) =>
     [
-        .. Comma().Split(list).Select(text => text.Trim().Replace("\\,", ",", StringComparison.Ordinal)).Where(text => text.Length > 0)
-            .Select(text => new Regex($"{Begin}{text}{End}", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, Timeout)),
+        .. Comma()
+            .Split(list)
+            .Select(text => text.Trim().Replace("\\,", ",", StringComparison.Ordinal))
+            .Where(text => text.Length > 0)
+            .Select(
+                text => new Regex(
+                    $"{Begin}{text}{End}", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, Timeout)),
     ];
 
     [GeneratedRegex(@"(?<!\\),")]

@@ -10,9 +10,13 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     private const int MaxLength = 500;
     private const string InView = "while pushing to view";
 
-    /// <summary>The same call may work later: a timeout, a lost replica, a read-only table, too many parts, or a lack of space or memory.</summary>
+    /// <summary>
+    /// The same call may work later: a timeout, a lost replica, a read-only table, too many parts, or a lack of space
+    /// or memory.
+    /// </summary>
     public bool IsTemporary =>
-        code is 159 or 160 or 202 or 203 or 209 or 210 or 225 or 241 or 242 or 243 or 252 or 285 or 286 or 319 or 394 or 425 or 999
+        code is 159 or 160 or 202 or 203 or 209 or 210 or 225 or 241 or 242 or 243 or 252 or 285 or 286 or 319 or 394
+            or 425 or 999
         && !HasTooManyPartitions;
 
     /// <summary>The table has changed since its columns were read.</summary>
@@ -22,10 +26,12 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     public bool IsFromView => ResponseContains(InView);
 
     /// <summary>
-    /// The rows or their number are the cause, and nothing was written. The server parses a block, computes its defaults and checks its constraints
-    /// before it writes. One shard of a distributed table may fail after another has written.
+    /// The rows or their number are the cause, and nothing was written. The server parses a block, computes its
+    /// defaults and checks its constraints before it writes. One shard of a distributed table may fail after another
+    /// has written.
     /// </summary>
-    public bool IsBatchRejected => (IsAboutValues || HasTooManyPartitions) && !IsFromView && !ResponseContains("Received from");
+    public bool IsBatchRejected =>
+        (IsAboutValues || HasTooManyPartitions) && !IsFromView && !ResponseContains("Received from");
 
     /// <summary>Has the code of too many parts, but only a smaller batch helps.</summary>
     private bool HasTooManyPartitions => code == 252 && ResponseContains("Too many partitions");
@@ -47,7 +53,8 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     public bool IsFrom(MaterializedView view) => text.Replace("`", "", StringComparison.Ordinal).Split(InView).Skip(1)
         .Any(rest => Regex.IsMatch(rest, $@"^ {Regex.Escape(view.Name)}(?!\w)"));
 
-    private static string Shorten(string text) => text.Length <= MaxLength ? text : $"{text[..(MaxLength / 2)]} … {text[^(MaxLength / 2)..]}";
+    private static string Shorten(string text) =>
+        text.Length <= MaxLength ? text : $"{text[..(MaxLength / 2)]} … {text[^(MaxLength / 2)..]}";
 
     private bool ResponseContains(string words) => text.Contains(words, StringComparison.Ordinal);
 }

@@ -6,7 +6,9 @@ using Milena.Platform;
 
 namespace Milena.Connectors.ClickHouse;
 
-/// <summary>An error that does not come from ClickHouse itself, but from a proxy or load balancer in front of it.</summary>
+/// <summary>
+/// An error that does not come from ClickHouse itself, but from a proxy or load balancer in front of it.
+/// </summary>
 internal sealed class ProxyException(HttpResponseMessage response, string text)
     : HttpRequestException($"HTTP {(int)response.StatusCode} {text}", null, response.StatusCode)
 {
@@ -34,37 +36,44 @@ internal sealed partial class ClickHouseServer : IDisposable
             BaseAddress = new UriBuilder(scheme, host, port).Uri,
             Timeout = TimeSpan.FromSeconds(config.GetInt(ClickHouseSinkConnector.Timeout)),
         });
-        _http.DefaultRequestHeaders.TryAddWithoutValidation("X-ClickHouse-User", config.GetString(ClickHouseSinkConnector.User));
+        _http.DefaultRequestHeaders.TryAddWithoutValidation(
+            "X-ClickHouse-User", config.GetString(ClickHouseSinkConnector.User));
         if (config.Find(ClickHouseSinkConnector.Secret) is { Length: > 0 } password)
         {
             _http.DefaultRequestHeaders.TryAddWithoutValidation("X-ClickHouse-Key", password);
         }
 
-        // Only this setting makes the server read times with a zone. The user's settings come last, so they can override it.
+        // Only this setting makes the server read times with a zone. The user's settings come last, so they can
+        // override it.
         _settings = string.Concat(ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.ServerSettings)
             .Prepend(KeyValuePair.Create("date_time_input_format", "best_effort"))
-            .GroupBy(pair => pair.Key).Select(group => $"&{Uri.EscapeDataString(group.Key)}={Uri.EscapeDataString(group.Last().Value)}"));
+            .GroupBy(pair => pair.Key)
+            .Select(group => $"&{Uri.EscapeDataString(group.Key)}={Uri.EscapeDataString(group.Last().Value)}"));
     }
 
     public string Name => _http.BaseAddress!.GetLeftPart(UriPartial.Authority);
 
     public string Database { get; }
 
-    /// <summary>Whether the server's version has a setting. Older servers refuse settings that they do not know.</summary>
+    /// <summary>
+    /// Whether the server's version has a setting. Older servers refuse settings that they do not know.
+    /// </summary>
     public async ValueTask<bool> HasSettingAsync(string name, CancellationToken cancellation) =>
         await FindSettingAsync(name, cancellation) is not null;
 
     /// <returns>The value that a setting has for this connector; null if the server does not know it.</returns>
     public async ValueTask<string?> FindSettingAsync(string name, CancellationToken cancellation)
     {
-        _serverSettings ??= (await QueryAsync("SELECT name, value FROM system.settings", cancellation)).ToDictionary(row => row[0], row => row[^1]);
+        _serverSettings ??= (await QueryAsync("SELECT name, value FROM system.settings", cancellation))
+            .ToDictionary(row => row[0], row => row[^1]);
         return _serverSettings.GetValueOrDefault(name);
     }
 
     /// <summary>Runs a query and returns its rows as strings.</summary>
     public async Task<IReadOnlyList<IReadOnlyList<string>>> QueryAsync(string query, CancellationToken cancellation)
     {
-        using var response = JsonDocument.Parse(await SendAsync(System.Text.Encoding.UTF8.GetBytes($"{query} FORMAT JSONCompact"), "", cancellation));
+        using var response = JsonDocument.Parse(
+            await SendAsync(System.Text.Encoding.UTF8.GetBytes($"{query} FORMAT JSONCompact"), "", cancellation));
         return
         [
             .. response.RootElement.GetProperty("data").EnumerateArray()
@@ -74,11 +83,14 @@ internal sealed partial class ClickHouseServer : IDisposable
 
     /// <param name="settings">Settings for this statement only: <c>&amp;name=value</c>.</param>
     /// <exception cref="ClickHouseException">The server responds with an error.</exception>
-    /// <exception cref="HttpRequestException">There is no response, or it comes from something else, such as a proxy.</exception>
+    /// <exception cref="HttpRequestException">
+    /// There is no response, or it comes from something else, such as a proxy.
+    /// </exception>
     public async Task<byte[]> SendAsync(ReadOnlyMemory<byte> statement, string settings, CancellationToken cancellation)
     {
         using var content = new ReadOnlyMemoryContent(statement);
-        using var response = await _http.PostAsync($"/?database={Uri.EscapeDataString(Database)}{_settings}{settings}", content, cancellation);
+        using var response = await _http.PostAsync(
+            $"/?database={Uri.EscapeDataString(Database)}{_settings}{settings}", content, cancellation);
         var result = await response.Content.ReadAsByteArrayAsync(cancellation);
         if (response.IsSuccessStatusCode)
         {

@@ -25,7 +25,12 @@ public sealed class ClickHouseSinkConnector : SinkConnector
 
     public override ConfigDefinition Config { get; } =
     [
-        new(Host, ConfigType.String, "The server's name.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Connection" },
+        new(Host, ConfigType.String, "The server's name.")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            Group = "Connection",
+        },
         new(Port, ConfigType.Int, "The port of its HTTP interface: mostly 8443 with TLS, and 8123 without.")
         {
             Default = "8443", Importance = ConfigImportance.High, Group = "Connection",
@@ -39,8 +44,17 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         {
             Default = "default", Importance = ConfigImportance.High, Group = "Connection"
         },
-        new(User, ConfigType.String, "The user's name.") { Default = "default", Importance = ConfigImportance.High, Group = "Connection" },
-        new(Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = "Connection" },
+        new(User, ConfigType.String, "The user's name.")
+        {
+            Default = "default",
+            Importance = ConfigImportance.High,
+            Group = "Connection",
+        },
+        new(Secret, ConfigType.Password, "The user's password.")
+        {
+            Importance = ConfigImportance.High,
+            Group = "Connection",
+        },
         new(Timeout, ConfigType.Int, "How long to wait for a response.")
         {
             Default = "30", Group = "Connection", Importance = ConfigImportance.Low,
@@ -50,7 +64,11 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         {
             Default = "", Group = "Connection", Importance = ConfigImportance.Low
         },
-        new(TableMap, ConfigType.String, "Tables with other names than their topics: topic=table,topic=table.") { Default = "", Group = "Tables" },
+        new(TableMap, ConfigType.String, "Tables with other names than their topics: topic=table,topic=table.")
+        {
+            Default = "",
+            Group = "Tables",
+        },
         new(RefreshEvery, ConfigType.Long, "After how many seconds the columns of the tables are asked for again; 0 for only after an error.")
         {
             Default = "0", Group = "Tables", Importance = ConfigImportance.Low,
@@ -60,7 +78,11 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         {
             Default = "false", Group = "Tables", Importance = ConfigImportance.Low
         },
-        new(CreatesTables, ConfigType.Boolean, "Create tables that are missing. The records need a schema.") { Default = "false", Group = "Tables" },
+        new(CreatesTables, ConfigType.Boolean, "Create tables that are missing. The records need a schema.")
+        {
+            Default = "false",
+            Group = "Tables",
+        },
         new(ClampsTimes, ConfigType.Boolean, "Write the closest date or time that a column holds, rather than refuse the record.")
         {
             Default = "false", Group = "Tables", Importance = ConfigImportance.Low
@@ -75,8 +97,13 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         },
     ];
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
-        new([.. new[] { TableMap, ServerSettings }.SelectMany(name => ConfigChecks.ProblemsOf(name, () => PairsOf(config, name)))]);
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
+        new(
+        [
+            .. new[] { TableMap, ServerSettings }.SelectMany(
+                name => ConfigChecks.ProblemsOf(name, () => PairsOf(config, name))),
+        ]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -91,8 +118,11 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    /// <summary>Defaults the key converter to bytes: the sink does not use keys, so they may be in any format.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
+    /// <summary>
+    /// Defaults the key converter to bytes: the sink does not use keys, so they may be in any format.
+    /// </summary>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation)
     {
         var settings = _settings.ToDictionary();
         settings.TryAdd("key.converter", "org.apache.kafka.connect.converters.ByteArrayConverter");

@@ -25,7 +25,10 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     /// <summary>Whether the tables were read again since the last batch that was written.</summary>
     private bool _hasRefreshedTables;
 
-    /// <summary>The error of a materialized view, and the views that may be its cause, as they were then. Null while no view has failed.</summary>
+    /// <summary>
+    /// The error of a materialized view, and the views that may be its cause, as they were then. Null while no view has
+    /// failed.
+    /// </summary>
     private (RetriableException Error, List<MaterializedView> Views)? _failedView;
 
     protected override string Destination => _server.Name;
@@ -116,7 +119,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             }
         }
 
-        // The server writes a statement of several blocks one by one, so a bad row could fail it after others are written.
+        // The server writes a statement of several blocks one by one, so a bad row could fail it after others are
+        // written.
         var blockSize = await _server.FindSettingAsync("max_insert_block_size", cancellation);
         if (!int.TryParse(blockSize, CultureInfo.InvariantCulture, out var maxRows) || maxRows <= 0)
         {
@@ -128,20 +132,24 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             var statements = await SplitIntoStatementsAsync([.. table], cancellation);
             foreach (var block in statements.SelectMany(statement => statement.Chunk(maxRows)))
             {
-                await WriteBatchAsync(block, row => row.Record, part => InsertRowsAsync(part, cancellation), cancellation);
+                await WriteBatchAsync(
+                    block, row => row.Record, part => InsertRowsAsync(part, cancellation), cancellation);
             }
         }
     }
 
     /// <summary>Divides the rows of one table into statements.</summary>
-    private async Task<IEnumerable<IEnumerable<Row>>> SplitIntoStatementsAsync(List<Row> rows, CancellationToken cancellation)
+    private async Task<IEnumerable<IEnumerable<Row>>> SplitIntoStatementsAsync(
+        List<Row> rows, CancellationToken cancellation)
     {
-        if (await _server.FindSettingAsync(OmittedDefaults, cancellation) == "1" || rows.TrueForAll(row => row.HasColumnsOf(rows[0])))
+        if (await _server.FindSettingAsync(OmittedDefaults, cancellation) == "1"
+            || rows.TrueForAll(row => row.HasColumnsOf(rows[0])))
         {
             return [rows];
         }
 
-        // Without that setting, a column that the statement names but a row omits would become zero instead of its default.
+        // Without that setting, a column that the statement names but a row omits would become zero instead of its
+        // default.
         if (await _tables.KeepsAllRowsAsync(rows[0].Table, cancellation))
         {
             return rows.GroupBy(row => string.Join(',', row.Columns));
@@ -168,7 +176,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         var fields = ValueWriter.FieldsOf(record.Value)
             ?? throw new DataException(
                 "The value has no fields. Its converter must bring some, as org.apache.kafka.connect.json.JsonConverter does.");
-        var table = await _tables.FindAsync(name, cancellation) ?? await CreateTableIfAllowedAsync(name, record, cancellation);
+        var table = await _tables.FindAsync(name, cancellation)
+            ?? await CreateTableIfAllowedAsync(name, record, cancellation);
         if (table is null)
         {
             HandleMissingTable(name, record);
@@ -195,10 +204,15 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
 
         if (columnValues.Count == 0)
         {
-            throw new DataException($"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.");
+            throw new DataException(
+                $"No field has a column in the table {name}, which has {string.Join(", ", table.Columns.Keys)}.");
         }
 
-        return new Row(record, name, columnValues.ConvertAll(field => Sql.QuoteName(field.Column)), _writer!.Write(columnValues, record.ValueSchema));
+        return new Row(
+            record,
+            name,
+            columnValues.ConvertAll(field => Sql.QuoteName(field.Column)),
+            _writer!.Write(columnValues, record.ValueSchema));
     }
 
     private void HandleMissingTable(string name, SinkRecord record)
@@ -229,11 +243,13 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         if (fields.Add(field))
         {
             Context.ReportStatus(
-                $"columns of {table}", $"The table {table} has no columns for these fields, which are left out: {string.Join(", ", fields)}");
+                $"columns of {table}",
+                $"The table {table} has no columns for these fields, which are left out: {string.Join(", ", fields)}");
         }
     }
 
-    private async ValueTask<Table?> CreateTableIfAllowedAsync(string name, SinkRecord record, CancellationToken cancellation)
+    private async ValueTask<Table?> CreateTableIfAllowedAsync(
+        string name, SinkRecord record, CancellationToken cancellation)
     {
         if (!_createsTables)
         {
@@ -245,7 +261,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             throw new DataException($"The table {name} is missing, and this record has no schema to make it of.");
         }
 
-        var statement = TableCreator.BuildCreateStatement(name, value.Schema, hasMaps: await _server.HasSettingAsync(TokenSetting, cancellation));
+        var statement = TableCreator.BuildCreateStatement(
+            name, value.Schema, hasMaps: await _server.HasSettingAsync(TokenSetting, cancellation));
         await _server.SendAsync(Encoding.UTF8.GetBytes(statement), "", cancellation);
         _tables.Forget();
         return await _tables.FindAsync(name, cancellation);
@@ -255,7 +272,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     {
         using var statement = new MemoryStream();
         var columns = string.Join(", ", rows.SelectMany(row => row.Columns).Distinct());
-        statement.Write(Encoding.UTF8.GetBytes($"INSERT INTO {Sql.QuoteName(rows[0].Table)} ({columns}) FORMAT JSONEachRow\n"));
+        statement.Write(
+            Encoding.UTF8.GetBytes($"INSERT INTO {Sql.QuoteName(rows[0].Table)} ({columns}) FORMAT JSONEachRow\n"));
         foreach (var row in rows)
         {
             statement.Write(row.Line);
@@ -274,7 +292,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             throw new RetriableException($"The table {rows[0].Table} has changed: {e.Message}", e);
         }
         catch (Exception e)
-            when (e is ClickHouseException { IsBatchRejected: true } or ProxyException { StatusCode: HttpStatusCode.RequestEntityTooLarge })
+            when (e is ClickHouseException { IsBatchRejected: true }
+                or ProxyException { StatusCode: HttpStatusCode.RequestEntityTooLarge })
         {
             throw new BatchRejectedException($"{_server.Name} refuses the record: {e.Message}", e);
         }
@@ -292,7 +311,9 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         }
     }
 
-    /// <summary>The deduplication token. It is the same for the same records, so that a server that already has them skips them.</summary>
+    /// <summary>
+    /// The deduplication token. It is the same for the same records, so that a server that already has them skips them.
+    /// </summary>
     private string CreateDeduplicationToken(IReadOnlyList<Row> rows)
     {
         var text = new StringBuilder(Context.ConnectorName);

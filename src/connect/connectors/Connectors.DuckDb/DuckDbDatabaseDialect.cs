@@ -62,10 +62,12 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         var file = ((DuckDBConnectionStringBuilder)connection).DataSource;
         if (file.Length == 0 || file.StartsWith(":memory:", StringComparison.OrdinalIgnoreCase))
         {
-            throw new ConfigException("DuckDB needs a file, as in jdbc:duckdb:/data/shop.duckdb. A database in memory would end with each batch.");
+            throw new ConfigException(
+                "DuckDB needs a file, as in jdbc:duckdb:/data/shop.duckdb. A database in memory would end with each batch.");
         }
 
-        // Connections share an open file only if they spell its path alike, and two that do not share it would overwrite each other.
+        // Connections share an open file only if they spell its path alike, and two that do not share it would
+        // overwrite each other.
         var fileInfo = new FileInfo(file);
         connection.Remove("Data Source");
         var target = fileInfo.LinkTarget is null ? fileInfo : fileInfo.ResolveLinkTarget(returnFinalTarget: true)!;
@@ -76,7 +78,9 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         }
     }
 
-    /// <remarks>Accepts SQL's type names, which tables report, and the driver's type names, which queries report.</remarks>
+    /// <remarks>
+    /// Accepts SQL's type names, which tables report, and the driver's type names, which queries report.
+    /// </remarks>
     public override ColumnType? Classify(TypeName type) => type.Name switch
     {
         "tinyint" => ColumnKind.Int8,
@@ -101,10 +105,13 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         _ => null,
     };
 
-    /// <remarks>DuckDB has more digits and years than .NET, and its own text is the only form of lists, structs and intervals.</remarks>
+    /// <remarks>
+    /// DuckDB has more digits and years than .NET, and its own text is the only form of lists, structs and intervals.
+    /// </remarks>
     public override string Select(string column, TypeName type) => type.Name switch
     {
-        "boolean" or "tinyint" or "smallint" or "integer" or "bigint" or "float" or "double" or "varchar" or "blob" => column,
+        "boolean" or "tinyint" or "smallint" or "integer" or "bigint" or "float" or "double" or "varchar" or "blob" =>
+            column,
         "timestamp with time zone" or "timestamptz" => CastTimeToText($"timezone('UTC', {column})"),
         "date" or "timestamp" or "timestamp_s" or "timestamp_ms" or "timestamp_ns" => CastTimeToText(column),
         _ => $"CAST({column} AS VARCHAR)",
@@ -112,7 +119,8 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
 
     public override void PrepareReading(DbCommand command) => ((DuckDBCommand)command).UseStreamingMode = true;
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var columns = string.Join(", ", keys.Concat(others));
         var insert = $"INSERT INTO {table} ({columns}) VALUES ({string.Join(", ", values)})";
@@ -121,16 +129,19 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         return $"{insert} ON CONFLICT ({string.Join(", ", keys)}) {action}";
     }
 
-    public override void SetValue(DbParameter parameter, object? value, TypeName type, ColumnKind kind) => parameter.Value = value switch
-    {
-        null => DBNull.Value,
-        string text when text.Contains('\0', StringComparison.Ordinal) => throw new DataException("DuckDB's driver ends a text at a zero byte."),
-        BigDecimal number => number.ToString(),
-        TimeSpan time => string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{time:mm\\:ss\\.fffffff}"),
-        WideTime { IsInfinite: true } time => time.ToString(),
-        WideTime time => FormatTime(time, kind),
-        _ => value,
-    };
+    public override void SetValue(DbParameter parameter, object? value, TypeName type, ColumnKind kind) =>
+        parameter.Value = value switch
+        {
+            null => DBNull.Value,
+            string text when text.Contains('\0', StringComparison.Ordinal) =>
+                throw new DataException("DuckDB's driver ends a text at a zero byte."),
+            BigDecimal number => number.ToString(),
+            TimeSpan time =>
+                string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{time:mm\\:ss\\.fffffff}"),
+            WideTime { IsInfinite: true } time => time.ToString(),
+            WideTime time => FormatTime(time, kind),
+            _ => value,
+        };
 
     /// <remarks>Another program has the file, or another task has changed the same rows.</remarks>
     public override bool IsPassing(DbException error)
@@ -144,9 +155,11 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
 
     /// <remarks>The provider has no SQLSTATE. A message begins with the kind of its error.</remarks>
     public override bool IsDataError(DbException error) =>
-        error.Message.Split(':')[0] is "Constraint Error" or "Conversion Error" or "Out of Range Error" or "Invalid Input Error";
+        error.Message.Split(':')[0] is "Constraint Error" or "Conversion Error" or "Out of Range Error"
+            or "Invalid Input Error";
 
-    public override bool IsMissingTable(DbException error) => error.Message.StartsWith("Catalog Error: Table with name", StringComparison.Ordinal);
+    public override bool IsMissingTable(DbException error) =>
+        error.Message.StartsWith("Catalog Error: Table with name", StringComparison.Ordinal);
 
     private static string FormatTime(WideTime time, ColumnKind kind)
     {
@@ -156,5 +169,6 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
     }
 
     /// <summary>Moves DuckDB's mark for the years before 1 to the end, where PostgreSQL has it.</summary>
-    private static string CastTimeToText(string time) => $@"regexp_replace(CAST({time} AS VARCHAR), ' \(BC\)(.*)', '\1 BC')";
+    private static string CastTimeToText(string time) =>
+        $@"regexp_replace(CAST({time} AS VARCHAR), ' \(BC\)(.*)', '\1 BC')";
 }

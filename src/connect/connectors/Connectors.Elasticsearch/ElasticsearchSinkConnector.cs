@@ -10,9 +10,11 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
 
     public override IEnumerable<string> OtherKeys => SinkKeys.PemKeys.Select(name => SinkKeys.TlsPrefix + name);
 
-    public override IEnumerable<ConfigFile> FindFiles(ConfigValues config) => SinkKeys.FindCaFile(config, SinkKeys.TlsPrefix);
+    public override IEnumerable<ConfigFile> FindFiles(ConfigValues config) =>
+        SinkKeys.FindCaFile(config, SinkKeys.TlsPrefix);
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         new([.. SinkProblems.FindAll(config)]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -21,13 +23,16 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Repeat(CreateTaskSettings(_config, _config.GetBoolean(SinkKeys.IgnoreKey)), max)]);
 
-    public override SinkTask CreateTask() => new ElasticsearchSinkTask(TimeProvider.System, config => (config, new Targets(config)));
+    public override SinkTask CreateTask() =>
+        new ElasticsearchSinkTask(TimeProvider.System, config => (config, new Targets(config)));
 
     /// <summary>
-    /// Defaults the key converter to bytes if keys are ignored, so that they may be in any format. Not if a transform might use them.
+    /// Defaults the key converter to bytes if keys are ignored, so that they may be in any format. Not if a transform
+    /// might use them.
     /// </summary>
     internal static IReadOnlyDictionary<string, string?> CreateTaskSettings(ConfigValues config, bool ignoresKeys)
     {

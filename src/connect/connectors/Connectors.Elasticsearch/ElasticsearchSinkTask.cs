@@ -2,13 +2,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Collects documents into bulk requests, and keeps several requests in flight. Offsets are committed when all have completed.</summary>
+/// <summary>
+/// Collects documents into bulk requests, and keeps several requests in flight. Offsets are committed when all have
+/// completed.
+/// </summary>
 /// <param name="read">Translates the settings to Confluent's names.</param>
 /// <remarks>
-/// A failure ends the task. The records since the last commit are then delivered again; their ids and versions keep them from
-/// overwriting newer documents.
+/// A failure ends the task. The records since the last commit are then delivered again; their ids and versions keep
+/// them from overwriting newer documents.
 /// </remarks>
-internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<ConfigValues, (ConfigValues Config, Targets Targets)> read) : SinkTask
+internal sealed partial class ElasticsearchSinkTask(
+    TimeProvider time, Func<ConfigValues, (ConfigValues Config, Targets Targets)> read) : SinkTask
 {
     /// <summary>How often the worker calls a task that has no new records.</summary>
     private static readonly TimeSpan IdleCallInterval = TimeSpan.FromSeconds(1);
@@ -49,7 +53,8 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         var bytes = config.GetLong(SinkKeys.BulkBytes);
         _batchBytes = bytes >= 0 ? bytes : long.MaxValue;
         // Send upserts one request at a time, because they have no versions that would keep them in order.
-        var isUpsert = config.GetString(SinkKeys.WriteMethod).Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase);
+        var isUpsert = config.GetString(SinkKeys.WriteMethod)
+            .Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase);
         _maxRequests = isUpsert ? 1 : config.GetInt(SinkKeys.InFlight);
         _maxBuffered = config.GetInt(SinkKeys.Buffered);
         _linger = config.GetMs(SinkKeys.Linger);
@@ -73,7 +78,9 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
             }
         }
 
-        if (_waiting.Count > 0 && _requests.Count < _maxRequests && time.GetElapsedTime(_waitingSince) + IdleCallInterval > _linger)
+        if (_waiting.Count > 0
+            && _requests.Count < _maxRequests
+            && time.GetElapsedTime(_waitingSince) + IdleCallInterval > _linger)
         {
             SendBatch();
         }
@@ -98,10 +105,12 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
     }
 
     /// <summary>Drops the unsent records of these partitions, which now belong to another task.</summary>
-    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
+    public override ValueTask CloseAsync(
+        IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
         _bufferedCount -= _waiting.RemoveAll(
-            operation => partitions.Contains(new SinkPartition(operation.Record.Origin.Topic, operation.Record.Origin.Partition)));
+            operation => partitions.Contains(
+                new SinkPartition(operation.Record.Origin.Topic, operation.Record.Origin.Partition)));
         _waitingBytes = _waiting.Sum(operation => (long)operation.Lines.Length);
         return ValueTask.CompletedTask;
     }
@@ -201,11 +210,13 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         catch (TimeoutException e)
         {
             throw new ConnectException(
-                $"{_server.Name} has not written documents within {_flushTimeout.TotalSeconds} s ({SinkKeys.FlushTimeout}).", e);
+                $"{_server.Name} has not written documents within {_flushTimeout.TotalSeconds} s ({SinkKeys.FlushTimeout}).",
+                e);
         }
     }
 
-    private async ValueTask CompleteRequestAsync(Task<IReadOnlyList<RejectedRecord>> request, CancellationToken cancellation)
+    private async ValueTask CompleteRequestAsync(
+        Task<IReadOnlyList<RejectedRecord>> request, CancellationToken cancellation)
     {
         _requests.Remove(request);
         _recordCountsByRequest.Remove(request, out var size);
@@ -224,11 +235,14 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
                 IsRefused(_context.Logger, DescribePosition(record), reason);
             }
 
-            await ReportSkippedRecordAsync(record, new DataException($"{_server.Name} refuses the document: {reason}"), cancellation);
+            await ReportSkippedRecordAsync(
+                record, new DataException($"{_server.Name} refuses the document: {reason}"), cancellation);
         }
     }
 
-    /// <summary>Rejects a skipped record if a dead letter queue or error logging is configured, and otherwise only counts it.</summary>
+    /// <summary>
+    /// Rejects a skipped record if a dead letter queue or error logging is configured, and otherwise only counts it.
+    /// </summary>
     private ValueTask ReportSkippedRecordAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
     {
         if (_reportsErrors)
@@ -240,7 +254,8 @@ internal sealed partial class ElasticsearchSinkTask(TimeProvider time, Func<Conf
         return ValueTask.CompletedTask;
     }
 
-    private static string DescribePosition(SinkRecord record) => $"{record.Origin.Topic}-{record.Origin.Partition}@{record.LogOffset}";
+    private static string DescribePosition(SinkRecord record) =>
+        $"{record.Origin.Topic}-{record.Origin.Partition}@{record.LogOffset}";
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The document of the record at {Place} is refused: {Reason}")]
     private static partial void IsRefused(ILogger log, string place, string reason);

@@ -15,14 +15,17 @@ internal static class OpenSearchKeys
     private const string ResourceType = "existing.resource.type";
     private const string ResourceMap = "topic.to.existing.resource.mapping";
     private const string Timestamp = "@timestamp";
-    private const string NoTemplate = "It is not supported: create the template yourself, or leave it out for one that is made";
+    private const string NoTemplate =
+        "It is not supported: create the template yourself, or leave it out for one that is made";
 
     /// <summary>The settings that mean the same in both connectors.</summary>
     private static readonly string[] SharedKeys =
     [
-        SinkKeys.Urls, SinkKeys.User, SinkKeys.Secret, SinkKeys.BatchSize, SinkKeys.InFlight, SinkKeys.Buffered, SinkKeys.Linger,
+        SinkKeys.Urls, SinkKeys.User, SinkKeys.Secret, SinkKeys.BatchSize, SinkKeys.InFlight, SinkKeys.Buffered,
+        SinkKeys.Linger,
         SinkKeys.FlushTimeout, SinkKeys.Retries, SinkKeys.Backoff, SinkKeys.ConnectTimeout, SinkKeys.ReadTimeout,
-        SinkKeys.IgnoreKey, SinkKeys.IgnoreKeyTopics, SinkKeys.IgnoreSchema, SinkKeys.IgnoreSchemaTopics, SinkKeys.CompactMaps, SinkKeys.DropInvalid,
+        SinkKeys.IgnoreKey, SinkKeys.IgnoreKeyTopics, SinkKeys.IgnoreSchema, SinkKeys.IgnoreSchemaTopics,
+        SinkKeys.CompactMaps, SinkKeys.DropInvalid,
         SinkKeys.OnNull,
     ];
 
@@ -53,11 +56,15 @@ internal static class OpenSearchKeys
         },
         new(SinkKeys.OnMalformed, ConfigType.String, "What becomes of records whose document the server refuses.")
         {
-            Default = SinkKeys.Fail, Importance = ConfigImportance.Low, AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail, Report]
+            Default = SinkKeys.Fail,
+            Importance = ConfigImportance.Low,
+            AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail, Report]
         },
         new("behavior.on.version.conflict", ConfigType.String, "Records that come again or late change nothing, whatever this says.")
         {
-            Default = SinkKeys.Fail, Importance = ConfigImportance.Low, AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail]
+            Default = SinkKeys.Fail,
+            Importance = ConfigImportance.Low,
+            AllowedValues = [SinkKeys.Ignore, SinkKeys.Warn, SinkKeys.Fail]
         },
         new(HasStreams, ConfigType.Boolean, "Write to data streams, and not to indices.") { Default = "false" },
         new(StreamPrefix, ConfigType.String, "What stands before the topic in a data stream's name."),
@@ -80,7 +87,8 @@ internal static class OpenSearchKeys
         new("connection.trust.all.certificates", ConfigType.Boolean, "Name the trusted ones in connection.ssl.truststore.location.")
         {
             Default = "false", Importance = ConfigImportance.Low,
-            FindProblem = value => (bool)value ? "It is not supported: name the trusted ones in connection.ssl.truststore.location" : null
+            FindProblem = value =>
+                (bool)value ? "It is not supported: name the trusted ones in connection.ssl.truststore.location" : null
         },
         new("data.streams.existing.index.template.name", ConfigType.String, NoTemplate)
         {
@@ -88,7 +96,8 @@ internal static class OpenSearchKeys
         },
         new("aws.region", ConfigType.String, "Signatures for AWS are not supported.")
         {
-            Importance = ConfigImportance.Low, FindProblem = _ => "Signatures for AWS are not supported: authenticate with a name and a password"
+            Importance = ConfigImportance.Low,
+            FindProblem = _ => "Signatures for AWS are not supported: authenticate with a name and a password"
         },
     ];
 
@@ -101,7 +110,8 @@ internal static class OpenSearchKeys
             settings[name] = config.Find(name);
         }
 
-        var tls = config.Settings.Where(setting => setting.Key.StartsWith($"{TlsPrefix}ssl.", StringComparison.Ordinal)).ToList();
+        var tls = config.Settings.Where(setting => setting.Key.StartsWith($"{TlsPrefix}ssl.", StringComparison.Ordinal))
+            .ToList();
         foreach (var (name, value) in tls)
         {
             settings[SinkKeys.TlsPrefix + name[TlsPrefix.Length..]] = value;

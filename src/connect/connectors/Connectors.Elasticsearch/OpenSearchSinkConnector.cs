@@ -16,7 +16,8 @@ public sealed class OpenSearchSinkConnector : SinkConnector
     public override IEnumerable<ConfigFile> FindFiles(ConfigValues config) =>
         [.. SinkKeys.FindCaFile(config, OpenSearchKeys.TlsPrefix), .. SinkKeys.FindCaFile(config, SinkKeys.TlsPrefix)];
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         new(ConfigChecks.ProblemsOf(SinkKeys.Urls, () => SearchServer.TlsOf(OpenSearchKeys.Read(config).Config)));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -25,7 +26,8 @@ public sealed class OpenSearchSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation)
     {
         var ignoresKeys = OpenSearchKeys.Read(_config).Config.GetBoolean(SinkKeys.IgnoreKey);
         return new([.. Enumerable.Repeat(ElasticsearchSinkConnector.CreateTaskSettings(_config, ignoresKeys), max)]);

@@ -110,15 +110,24 @@ internal static class SinkKeys
         },
         new(StreamType, ConfigType.String, "The kind of data stream that records go to, in place of an index.")
         {
-            Default = None, Importance = ConfigImportance.Low, Group = Connector, AllowedValues = ["LOGS", "METRICS", None]
+            Default = None,
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            AllowedValues = ["LOGS", "METRICS", None]
         },
         new(StreamDataset, ConfigType.String, "The second part of a data stream's name.")
         {
-            Default = "", Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => FindStreamNameProblem((string)value)
+            Default = "",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = value => FindStreamNameProblem((string)value)
         },
         new(StreamNamespace, ConfigType.String, "The third part of a data stream's name.")
         {
-            Default = TopicVariable, Importance = ConfigImportance.Low, Group = Connector, FindProblem = value => FindStreamNameProblem((string)value)
+            Default = TopicVariable,
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = value => FindStreamNameProblem((string)value)
         },
         new(
             StreamTimestamp,
@@ -134,7 +143,10 @@ internal static class SinkKeys
         },
         new(BulkBytes, ConfigType.Long, "The most bytes in a request of several documents; -1 for no limit.")
         {
-            Default = "5242880", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.Between(-1, int.MaxValue)
+            Default = "5242880",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.Between(-1, int.MaxValue)
         },
         new(InFlight, ConfigType.Int, "The most requests at the same time. With write.method=UPSERT, it is one.")
         {
@@ -142,15 +154,24 @@ internal static class SinkKeys
         },
         new(Buffered, ConfigType.Int, "The most records that a task holds until they are written.")
         {
-            Default = "20000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "20000",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(Linger, ConfigType.Long, "How long documents wait for others, so that requests are larger. Below a second, none wait.")
         {
-            Default = "1", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.Between(0, 7L * MsPerDay)
+            Default = "1",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.Between(0, 7L * MsPerDay)
         },
         new(FlushTimeout, ConfigType.Long, "How long a task waits for requests to end. Then it fails.")
         {
-            Default = "180000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.Between(1000, 7L * MsPerDay)
+            Default = "180000",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.Between(1000, 7L * MsPerDay)
         },
         new(Retries, ConfigType.Int, "How often a failed request is repeated. Then the task fails.")
         {
@@ -158,7 +179,10 @@ internal static class SinkKeys
         },
         new(Backoff, ConfigType.Long, "The longest pause before a request is repeated for the first time. It doubles each time.")
         {
-            Default = "100", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.Between(0, MsPerDay)
+            Default = "100",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.Between(0, MsPerDay)
         },
         new(Compression, ConfigType.Boolean, "Whether requests and responses are compressed with gzip.")
         {
@@ -166,15 +190,24 @@ internal static class SinkKeys
         },
         new(IdleTime, ConfigType.Int, "How long an idle connection is kept; -1 for as long as the server keeps it.")
         {
-            Default = "60000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.Between(-1, MsPerDay)
+            Default = "60000",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.Between(-1, MsPerDay)
         },
         new(ConnectTimeout, ConfigType.Int, "How long to wait for a connection; 0 for as long as it takes.")
         {
-            Default = "1000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.Between(0, MsPerDay / 2)
+            Default = "1000",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.Between(0, MsPerDay / 2)
         },
         new(ReadTimeout, ConfigType.Int, "How long to wait for a response; 0 for as long as it takes.")
         {
-            Default = "3000", Importance = ConfigImportance.Low, Group = Connector, FindProblem = ConfigChecks.Between(0, 7L * MsPerDay)
+            Default = "3000",
+            Importance = ConfigImportance.Low,
+            Group = Connector,
+            FindProblem = ConfigChecks.Between(0, 7L * MsPerDay)
         },
         new(GeneratedIds, ConfigType.Boolean, "Let the server choose the documents' ids. Records that come again are then written again.")
         {
@@ -206,7 +239,10 @@ internal static class SinkKeys
         },
         new(OnNull, ConfigType.String, "What becomes of records without a value.")
         {
-            Default = Fail, Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = [Ignore, Delete, Fail]
+            Default = Fail,
+            Importance = ConfigImportance.Low,
+            Group = Conversion,
+            AllowedValues = [Ignore, Delete, Fail]
         },
         new(OnMalformed, ConfigType.String, "What becomes of records whose document the server refuses.")
         {
@@ -218,15 +254,35 @@ internal static class SinkKeys
         },
         new(WriteMethod, ConfigType.String, "INSERT replaces documents, UPSERT changes the fields that a record has.")
         {
-            Default = "INSERT", Importance = ConfigImportance.Low, Group = Conversion, AllowedValues = ["INSERT", Upsert]
+            Default = "INSERT",
+            Importance = ConfigImportance.Low,
+            Group = Conversion,
+            AllowedValues = ["INSERT", Upsert]
         },
-        new(ProxyHost, ConfigType.String, "The name of an HTTP proxy.") { Default = "", Importance = ConfigImportance.Low, Group = Proxy },
+        new(ProxyHost, ConfigType.String, "The name of an HTTP proxy.")
+        {
+            Default = "",
+            Importance = ConfigImportance.Low,
+            Group = Proxy,
+        },
         new(ProxyPort, ConfigType.Int, "The port of the proxy.")
         {
-            Default = "8080", Importance = ConfigImportance.Low, Group = Proxy, FindProblem = ConfigChecks.Between(1, 65535)
+            Default = "8080",
+            Importance = ConfigImportance.Low,
+            Group = Proxy,
+            FindProblem = ConfigChecks.Between(1, 65535)
         },
-        new(ProxyUser, ConfigType.String, "The user's name at the proxy.") { Default = "", Importance = ConfigImportance.Low, Group = Proxy },
-        new(ProxySecret, ConfigType.Password, "The user's password at the proxy.") { Importance = ConfigImportance.Low, Group = Proxy },
+        new(ProxyUser, ConfigType.String, "The user's name at the proxy.")
+        {
+            Default = "",
+            Importance = ConfigImportance.Low,
+            Group = Proxy,
+        },
+        new(ProxySecret, ConfigType.Password, "The user's password at the proxy.")
+        {
+            Importance = ConfigImportance.Low,
+            Group = Proxy,
+        },
         new("kerberos.user.principal", ConfigType.String, NoKerberos)
         {
             Importance = ConfigImportance.Low, Group = Security, FindProblem = _ => NoKerberos
@@ -253,7 +309,11 @@ internal static class SinkKeys
             IsPath = true, Group = Security
         },
         new($"{TlsPrefix}ssl.keystore.password", ConfigType.Password, "Its password.") { Group = Security },
-        new($"{TlsPrefix}ssl.keystore.type", ConfigType.String, "Seen from the file itself.") { Group = Security, Importance = ConfigImportance.Low },
+        new($"{TlsPrefix}ssl.keystore.type", ConfigType.String, "Seen from the file itself.")
+        {
+            Group = Security,
+            Importance = ConfigImportance.Low,
+        },
         new($"{TlsPrefix}ssl.key.password", ConfigType.Password, "The password of the key, where it has one of its own.") { Group = Security },
         new($"{TlsPrefix}ssl.enabled.protocols", ConfigType.String, "TLSv1.2, TLSv1.3 or both.")
         {

@@ -11,12 +11,14 @@ internal static class SinkProblems
         var isStream = !HasValue(config, SinkKeys.StreamType, SinkKeys.None);
         if (usesResources)
         {
-            isStream = config.GetString(SinkKeys.ResourceUsage).EndsWith("DATASTREAM", StringComparison.OrdinalIgnoreCase);
+            isStream = config.GetString(SinkKeys.ResourceUsage)
+                .EndsWith("DATASTREAM", StringComparison.OrdinalIgnoreCase);
         }
 
         var hasResourceMap = config.GetList(SinkKeys.ResourceMap).Count > 0;
         var hasTlsSettings = config.Settings.Any(
-            setting => setting.Key.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal) && setting.Value?.Length > 0);
+            setting =>
+                setting.Key.StartsWith(SinkKeys.TlsPrefix, StringComparison.Ordinal) && setting.Value?.Length > 0);
         return
         [
             .. RequireBothOrNeither(config, SinkKeys.User, SinkKeys.Secret),
@@ -25,7 +27,8 @@ internal static class SinkProblems
                 IsSet(config, SinkKeys.ProxyUser) && !IsSet(config, SinkKeys.ProxyHost), SinkKeys.ProxyHost,
                 $"It must be set to use {SinkKeys.ProxyUser}."),
             .. ReportIf(
-                HasValue(config, SinkKeys.StreamType, SinkKeys.None) == IsSet(config, SinkKeys.StreamDataset), SinkKeys.StreamDataset,
+                HasValue(config, SinkKeys.StreamType, SinkKeys.None) == IsSet(config, SinkKeys.StreamDataset),
+                SinkKeys.StreamDataset,
                 $"{SinkKeys.StreamType} and {SinkKeys.StreamDataset} go together: set both or neither."),
             .. ReportIf(
                 usesResources != hasResourceMap, SinkKeys.ResourceMap,
@@ -39,24 +42,32 @@ internal static class SinkProblems
             .. ReportIf(
                 isStream && HasValue(config, SinkKeys.WriteMethod, SinkKeys.Upsert), SinkKeys.WriteMethod,
                 "Documents of data streams cannot be changed: it must be INSERT."),
-            .. ReportIf(isStream && HasValue(config, SinkKeys.OnNull, SinkKeys.Delete), SinkKeys.OnNull, "Documents of data streams cannot be deleted."),
             .. ReportIf(
-                config.GetBoolean(SinkKeys.IgnoreKey) && config.GetList(SinkKeys.IgnoreKeyTopics).Count > 0, SinkKeys.IgnoreKeyTopics,
+                isStream && HasValue(config, SinkKeys.OnNull, SinkKeys.Delete),
+                SinkKeys.OnNull,
+                "Documents of data streams cannot be deleted."),
+            .. ReportIf(
+                config.GetBoolean(SinkKeys.IgnoreKey) && config.GetList(SinkKeys.IgnoreKeyTopics).Count > 0,
+                SinkKeys.IgnoreKeyTopics,
                 $"It has no meaning beside {SinkKeys.IgnoreKey}=true, which is for all topics."),
             .. ReportIf(
-                config.GetBoolean(SinkKeys.IgnoreSchema) && config.GetList(SinkKeys.IgnoreSchemaTopics).Count > 0, SinkKeys.IgnoreSchemaTopics,
+                config.GetBoolean(SinkKeys.IgnoreSchema) && config.GetList(SinkKeys.IgnoreSchemaTopics).Count > 0,
+                SinkKeys.IgnoreSchemaTopics,
                 $"It has no meaning beside {SinkKeys.IgnoreSchema}=true, which is for all topics."),
             .. ReportIf(
                 config.GetLong(SinkKeys.Linger) > config.GetLong(SinkKeys.FlushTimeout), SinkKeys.Linger,
                 $"It must not be larger than {SinkKeys.FlushTimeout}."),
             .. ReportIf(
-                config.GetLong(SinkKeys.Buffered) < config.GetLong(SinkKeys.BatchSize) * config.GetLong(SinkKeys.InFlight), SinkKeys.Buffered,
+                config.GetLong(SinkKeys.Buffered)
+                    < config.GetLong(SinkKeys.BatchSize) * config.GetLong(SinkKeys.InFlight),
+                SinkKeys.Buffered,
                 $"It must be at least {SinkKeys.BatchSize} times {SinkKeys.InFlight}."),
             .. ReportIf(
                 hasTlsSettings && !HasValue(config, SinkKeys.Protocol, SinkKeys.Ssl),
                 SinkKeys.Protocol,
                 $"It must be {SinkKeys.Ssl} for the settings that begin with {SinkKeys.TlsPrefix}."),
-            .. ConfigChecks.ProblemsOf(SinkKeys.ResourceMap, () => CheckTopics(config, Targets.ParseResourceMap(config))),
+            .. ConfigChecks.ProblemsOf(
+                SinkKeys.ResourceMap, () => CheckTopics(config, Targets.ParseResourceMap(config))),
             .. ConfigChecks.ProblemsOf(SinkKeys.Protocol, () => SearchServer.TlsOf(config)),
         ];
     }
@@ -76,12 +87,14 @@ internal static class SinkProblems
     private static bool HasValue(ConfigValues config, string name, string value) =>
         config.GetString(name).Equals(value, StringComparison.OrdinalIgnoreCase);
 
-    private static ConfigProblem[] ReportIf(bool isWrong, string name, string problem) => isWrong ? [new ConfigProblem(name, problem)] : [];
+    private static ConfigProblem[] ReportIf(bool isWrong, string name, string problem) =>
+        isWrong ? [new ConfigProblem(name, problem)] : [];
 
     private static ConfigProblem[] RequireBothOrNeither(ConfigValues config, string user, string secret)
     {
         var hasUser = IsSet(config, user);
         var missingKey = hasUser ? secret : user;
-        return ReportIf(hasUser != IsSet(config, secret), missingKey, $"{user} and {secret} go together: set both or neither.");
+        return ReportIf(
+            hasUser != IsSet(config, secret), missingKey, $"{user} and {secret} go together: set both or neither.");
     }
 }

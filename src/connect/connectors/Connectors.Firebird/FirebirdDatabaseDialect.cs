@@ -8,16 +8,23 @@ using Milena.Connect.Api.Databases;
 namespace Milena.Connectors.Firebird;
 
 /// <summary>A Firebird server of version 3.0.4 or later.</summary>
-/// <remarks>Its provider's <c>GetSchema</c> needs the culture en-US, which the program does not have. So the dialect reads the catalog.</remarks>
+/// <remarks>
+/// Its provider's <c>GetSchema</c> needs the culture en-US, which the program does not have. So the dialect reads the
+/// catalog.
+/// </remarks>
 public sealed class FirebirdDatabaseDialect : DatabaseDialect
 {
     private const int UnknownTable = 335544580;
     private const int MaxPrecision = 18;
 
-    /// <summary>The scale of a new column for decimals that have none, or more than <see cref="MaxPrecision"/>.</summary>
+    /// <summary>
+    /// The scale of a new column for decimals that have none, or more than <see cref="MaxPrecision"/>.
+    /// </summary>
     private const int FallbackScale = 6;
 
-    /// <summary>Network errors, a database or connection that was shut down, deadlocks, lock conflicts and their timeout.</summary>
+    /// <summary>
+    /// Network errors, a database or connection that was shut down, deadlocks, lock conflicts and their timeout.
+    /// </summary>
     private static readonly HashSet<int> TransientErrors =
         [335544721, 335544726, 335544727, 335544741, 335544528, 335544856, 335544336, 335544345, 335544451, 335544510];
 
@@ -61,7 +68,8 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
         """;
 
     /// <remarks>Firebird gives the number of a dropped table to a later one, but never its security class.</remarks>
-    public override string TableIdSql => "SELECT TRIM(RDB$SECURITY_CLASS) FROM RDB$RELATIONS WHERE RDB$RELATION_NAME = CAST(@name AS VARCHAR(300))";
+    public override string TableIdSql =>
+        "SELECT TRIM(RDB$SECURITY_CLASS) FROM RDB$RELATIONS WHERE RDB$RELATION_NAME = CAST(@name AS VARCHAR(300))";
 
     /// <remarks>Takes <c>//host:port/database</c>, and the older form <c>host/port:database</c>.</remarks>
     public override void SetAddress(DbConnectionStringBuilder connection, DatabaseUrl url)
@@ -134,13 +142,16 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
     {
         // The provider takes 16 bytes for a GUID.
         { Name: "varbinary", First: 16 } => $"CAST({column} AS VARCHAR(17) CHARACTER SET OCTETS)",
-        { Name: "int128" or "decfloat" or "time with time zone" } or { Name: "decimal" or "numeric", First: > MaxPrecision } =>
+        { Name: "int128" or "decfloat" or "time with time zone" }
+            or { Name: "decimal" or "numeric", First: > MaxPrecision } =>
             $"CAST({column} AS VARCHAR(80))",
-        { Name: "timestamp with time zone" } => $"CAST(SUBSTRING(CAST({column} AT TIME ZONE '+00:00' AS VARCHAR(80)) FROM 1 FOR 24) AS TIMESTAMP)",
+        { Name: "timestamp with time zone" } =>
+            $"CAST(SUBSTRING(CAST({column} AT TIME ZONE '+00:00' AS VARCHAR(80)) FROM 1 FOR 24) AS TIMESTAMP)",
         _ => column,
     };
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
         $"UPDATE OR INSERT INTO {table} ({string.Join(", ", keys.Concat(others))}) VALUES ({string.Join(", ", values)})"
         + $" MATCHING ({string.Join(", ", keys)})";
 

@@ -25,12 +25,14 @@ internal sealed class Broker
         ClientId = task == 0 ? clientId : $"{clientId}-{task}";
         var servers = config.FindAny(MqttConfig.Servers)
             ?? throw new ConfigException($"The required setting \"{MqttConfig.Servers}\" is missing.");
-        foreach (var server in servers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        foreach (var server in servers.Split(
+            ',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             var url = server.Contains("://", StringComparison.Ordinal) ? server : $"tcp://{server}";
             if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Host.Length == 0)
             {
-                throw new ConfigException(MqttConfig.Servers, server, "An address looks like tcp://host:1883 or ssl://host:8883.");
+                throw new ConfigException(
+                    MqttConfig.Servers, server, "An address looks like tcp://host:1883 or ssl://host:8883.");
             }
 
             _servers.Add(($"{address.Scheme}://{address.Authority}", CreateClientOptions(config, address)));
@@ -100,8 +102,10 @@ internal sealed class Broker
     }
 
     private static bool IsPermanent(MqttClientConnectResultCode code) =>
-        code is MqttClientConnectResultCode.BadUserNameOrPassword or MqttClientConnectResultCode.NotAuthorized or MqttClientConnectResultCode.Banned
-            or MqttClientConnectResultCode.ClientIdentifierNotValid or MqttClientConnectResultCode.UnsupportedProtocolVersion
+        code is MqttClientConnectResultCode.BadUserNameOrPassword or MqttClientConnectResultCode.NotAuthorized
+            or MqttClientConnectResultCode.Banned
+            or MqttClientConnectResultCode.ClientIdentifierNotValid
+            or MqttClientConnectResultCode.UnsupportedProtocolVersion
             or MqttClientConnectResultCode.BadAuthenticationMethod;
 
     private MqttClientOptions CreateClientOptions(ConfigValues config, Uri address)
@@ -112,7 +116,8 @@ internal sealed class Broker
             "ssl" or "tls" or "mqtts" => (true, false),
             "ws" => (false, true),
             "wss" => (true, true),
-            var other => throw new ConfigException(MqttConfig.Servers, address, $"'{other}' is none of tcp, ssl, ws and wss."),
+            var other =>
+                throw new ConfigException(MqttConfig.Servers, address, $"'{other}' is none of tcp, ssl, ws and wss."),
         };
         var tls = isSecure ? TlsFiles.Read(config, address.Host) : new MqttClientTlsOptions();
         var credentials = FindCredentials(config, address);

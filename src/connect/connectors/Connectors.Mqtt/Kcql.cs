@@ -12,7 +12,8 @@ internal sealed partial record Kcql(string Target, string Source)
     public static IReadOnlyList<Kcql> Parse(string text)
     {
         var statements = new List<Kcql>();
-        foreach (var statement in text.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        foreach (var statement in text.Split(
+            ';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             var match = Statement().Match(statement);
             if (!match.Success)

@@ -2,7 +2,10 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>The settings that source and sink share, by the names of Confluent's connector. Those of Lenses' Stream Reactor are read too.</summary>
+/// <summary>
+/// The settings that source and sink share, by the names of Confluent's connector. Those of Lenses' Stream Reactor are
+/// read too.
+/// </summary>
 internal static class MqttConfig
 {
     public const string Servers = "mqtt.server.uri";
@@ -57,15 +60,26 @@ internal static class MqttConfig
             {
                 Importance = ConfigImportance.High, Group = "Connection"
             },
-            new(User, ConfigType.String, "The user's name.") { Importance = ConfigImportance.High, Group = "Connection" },
-            new(Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = "Connection" },
+            new(User, ConfigType.String, "The user's name.")
+            {
+                Importance = ConfigImportance.High,
+                Group = "Connection",
+            },
+            new(Secret, ConfigType.Password, "The user's password.")
+            {
+                Importance = ConfigImportance.High,
+                Group = "Connection",
+            },
             new(ClientId, ConfigType.String, "By which the broker knows this connector. Left out, it is made of the connector's name.")
             {
                 Group = "Connection"
             },
             new(Version, ConfigType.String, "The version of the protocol.")
             {
-                Default = "3.1.1", Group = "Connection", Importance = ConfigImportance.Low, AllowedValues = ["3.1.1", "5"]
+                Default = "3.1.1",
+                Group = "Connection",
+                Importance = ConfigImportance.Low,
+                AllowedValues = ["3.1.1", "5"]
             },
             new(
                 CleanSession, ConfigType.Boolean,
@@ -75,11 +89,17 @@ internal static class MqttConfig
             },
             new(ConnectTimeout, ConfigType.Int, "How long to wait for a response from the broker.")
             {
-                Default = "30", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+                Default = "30",
+                Group = "Connection",
+                Importance = ConfigImportance.Low,
+                FindProblem = ConfigChecks.AtLeast(1)
             },
             new(KeepAlive, ConfigType.Int, "After how long without a message the connection is tested.")
             {
-                Default = "60", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+                Default = "60",
+                Group = "Connection",
+                Importance = ConfigImportance.Low,
+                FindProblem = ConfigChecks.AtLeast(1)
             },
             new(
                 TrustStore, ConfigType.String,
@@ -98,7 +118,12 @@ internal static class MqttConfig
             {
                 Group = "Will", Importance = ConfigImportance.Low
             },
-            new(WillMessage, ConfigType.String, "What it announces there.") { Default = "", Group = "Will", Importance = ConfigImportance.Low },
+            new(WillMessage, ConfigType.String, "What it announces there.")
+            {
+                Default = "",
+                Group = "Will",
+                Importance = ConfigImportance.Low,
+            },
             new(WillQos, ConfigType.Int, "The quality of service of the announcement.")
             {
                 Default = "0", Group = "Will", Importance = ConfigImportance.Low, FindProblem = FindQosProblem
@@ -112,8 +137,19 @@ internal static class MqttConfig
         ConfigDefinition all = [];
         all.AddRange(keys);
         all.AddRange(keys.Where(key => StreamReactorNames.ContainsKey(key.Name))
-            .Select(key => CreateStreamReactorKey(StreamReactorNames[key.Name], key.Type, $"As {key.Name}.") with { IsPath = key.IsPath }));
-        all.Add(CreateStreamReactorKey(KeyFile, ConfigType.String, $"The private key, where {StreamReactorNames[KeyStore]} has only the certificate.") with { IsPath = true });
+            .Select(
+                key => CreateStreamReactorKey(StreamReactorNames[key.Name], key.Type, $"As {key.Name}.") with
+                {
+                    IsPath = key.IsPath,
+                }));
+        all.Add(
+            CreateStreamReactorKey(
+                KeyFile,
+                ConfigType.String,
+                $"The private key, where {StreamReactorNames[KeyStore]} has only the certificate.") with
+            {
+                IsPath = true,
+            });
         all.Add(CreateStreamReactorKey(ConnectTimeoutMs, ConfigType.Long, $"As {ConnectTimeout}, in milliseconds."));
         all.Add(CreateStreamReactorKey(KeepAliveMs, ConfigType.Long, $"As {KeepAlive}, in milliseconds."));
         return all;
@@ -141,11 +177,15 @@ internal static class MqttConfig
         return string.IsNullOrEmpty(value) ? null : value;
     }
 
-    public static bool IsSet(this ConfigValues config, string name) => config.FindAny(name) is { } text && bool.Parse(text);
+    public static bool IsSet(this ConfigValues config, string name) =>
+        config.FindAny(name) is { } text && bool.Parse(text);
 
     /// <summary>Checks the settings that the source and the sink share.</summary>
     public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config) =>
-        [.. ConfigChecks.ProblemsOf(Servers, () => _ = new Broker(config, "check")), .. ConfigChecks.ProblemsOf(Qos, () => GetQos(config))];
+        [
+            .. ConfigChecks.ProblemsOf(Servers, () => _ = new Broker(config, "check")),
+            .. ConfigChecks.ProblemsOf(Qos, () => GetQos(config)),
+        ];
 
     public static int GetQos(ConfigValues config)
     {
@@ -158,7 +198,8 @@ internal static class MqttConfig
         return text[0] - '0';
     }
 
-    public static TimeSpan GetConnectTimeout(ConfigValues config) => GetDuration(config, ConnectTimeoutMs, ConnectTimeout);
+    public static TimeSpan GetConnectTimeout(ConfigValues config) =>
+        GetDuration(config, ConnectTimeoutMs, ConnectTimeout);
 
     /// <summary>The protocol counts whole seconds.</summary>
     public static TimeSpan GetKeepAlive(ConfigValues config)

@@ -20,13 +20,15 @@ internal static class TlsFiles
         X509Certificate2Collection? roots = null;
         if (config.FindAny(MqttConfig.TrustStore) is { } path)
         {
-            roots = ReadConfiguredFile(MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)));
+            roots = ReadConfiguredFile(
+                MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)));
         }
 
         DefaultMqttCertificatesProvider? clientCertificates = null;
         if (config.FindAny(MqttConfig.KeyStore) is { } keyStore)
         {
-            var certificate = ReadConfiguredFile(MqttConfig.KeyStore, keyStore, () => ReadClientCertificate(keyStore, config));
+            var certificate = ReadConfiguredFile(
+                MqttConfig.KeyStore, keyStore, () => ReadClientCertificate(keyStore, config));
             clientCertificates = new DefaultMqttCertificatesProvider([certificate]);
         }
 

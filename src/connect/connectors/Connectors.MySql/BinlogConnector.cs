@@ -4,13 +4,16 @@ namespace Milena.Connectors.MySql;
 /// <param name="name">The connector's name in records. The kind of server is found out by asking it.</param>
 public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig.Definition())
 {
-    public override IEnumerable<string> OtherKeys => [.. base.OtherKeys, .. MySqlConfig.Missing, .. MySqlConfig.Ignored];
+    public override IEnumerable<string> OtherKeys =>
+        [.. base.OtherKeys, .. MySqlConfig.Missing, .. MySqlConfig.Ignored];
 
     public override SourceTask CreateTask() => new BinlogTask(name);
 
-    private protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config) => MySqlConfig.FindProblems(config);
+    private protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
+        MySqlConfig.FindProblems(config);
 
-    private protected override IEnumerable<string> FindIgnored(ConfigValues config) => ChangeConfig.FindSet(config, MySqlConfig.Ignored);
+    private protected override IEnumerable<string> FindIgnored(ConfigValues config) =>
+        ChangeConfig.FindSet(config, MySqlConfig.Ignored);
 
     private protected override void CheckPosition(IReadOnlyDictionary<string, object?> offset) => Position.Read(offset);
 

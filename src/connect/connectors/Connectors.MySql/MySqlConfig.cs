@@ -18,25 +18,44 @@ internal static class MySqlConfig
     public const string LockTimeout = "snapshot.lock.timeout.ms";
     public const string Unsigned = "bigint.unsigned.handling.mode";
 
-    /// <summary>Debezium's settings that would change the records, and are refused unless they are empty or false.</summary>
+    /// <summary>
+    /// Debezium's settings that would change the records, and are refused unless they are empty or false.
+    /// </summary>
     public static readonly string[] Missing =
         ["database.whitelist", "database.blacklist", "gtid.source.includes", "gtid.source.excludes", "include.query"];
 
     /// <summary>Debezium's settings that are ignored and reported in the status.</summary>
     public static readonly string[] Ignored =
     [
-        "include.schema.changes", "schema.history.internal.kafka.topic", "signal.data.collection", "signal.enabled.channels",
-        "notification.enabled.channels", "column.propagate.source.type", "datatype.propagate.source.type", "skip.messages.without.change",
-        "database.initial.statements", "database.connectionTimeZone", "enable.time.adjuster", "event.deserialization.failure.handling.mode",
-        "event.processing.failure.handling.mode", "inconsistent.schema.handling.mode", "binlog.buffer.size", "table.ignore.builtin",
+        "include.schema.changes",
+        "schema.history.internal.kafka.topic",
+        "signal.data.collection",
+        "signal.enabled.channels",
+        "notification.enabled.channels",
+        "column.propagate.source.type",
+        "datatype.propagate.source.type",
+        "skip.messages.without.change",
+        "database.initial.statements",
+        "database.connectionTimeZone",
+        "enable.time.adjuster",
+        "event.deserialization.failure.handling.mode",
+        "event.processing.failure.handling.mode",
+        "inconsistent.schema.handling.mode",
+        "binlog.buffer.size",
+        "table.ignore.builtin",
     ];
 
-    /// <summary>The mode "never" is not supported. Unlike for PostgreSQL, it would mean reading the whole log from its start.</summary>
-    private static readonly string[] SnapshotModes = ["initial", "initial_only", "always", "no_data", "schema_only", "when_needed"];
+    /// <summary>
+    /// The mode "never" is not supported. Unlike for PostgreSQL, it would mean reading the whole log from its start.
+    /// </summary>
+    private static readonly string[] SnapshotModes =
+        ["initial", "initial_only", "always", "no_data", "schema_only", "when_needed"];
 
     public static ConfigDefinition Definition() =>
     [
-        .. ChangeConfig.ConnectionKeys("3306", "A user with the privileges SELECT, REPLICATION SLAVE and REPLICATION CLIENT; on MySQL also RELOAD."),
+        .. ChangeConfig.ConnectionKeys(
+            "3306",
+            "A user with the privileges SELECT, REPLICATION SLAVE and REPLICATION CLIENT; on MySQL also RELOAD."),
         new(ServerId, ConfigType.Long, "The connector's id among the server's replicas, which no other may have. Left out, it is a random one.")
         {
             Importance = ConfigImportance.High, Group = ChangeConfig.Connection,
@@ -44,12 +63,19 @@ internal static class MySqlConfig
         },
         new(ConnectTimeout, ConfigType.Int, "How long connecting and logging in may take.")
         {
-            Default = "30000", Importance = ConfigImportance.Low, Group = ChangeConfig.Connection, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "30000",
+            Importance = ConfigImportance.Low,
+            Group = ChangeConfig.Connection,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(SslMode, ConfigType.String, "Whether the connection is encrypted, and whether the server's certificate is checked.")
         {
             Default = "preferred", Group = ChangeConfig.Connection,
-            AllowedValues = ["disabled", "preferred", "required", "verify_ca", "verify_identity", "disable", "trust", "verify-ca", "verify-full"],
+            AllowedValues =
+            [
+                "disabled", "preferred", "required", "verify_ca", "verify_identity", "disable", "trust", "verify-ca",
+                "verify-full",
+            ],
         },
         new(TrustStore, ConfigType.String, "A PEM or PKCS #12 file with the certificates that the server's may be signed with.")
         {
@@ -61,7 +87,9 @@ internal static class MySqlConfig
             IsPath = true, Group = ChangeConfig.Connection
         },
         new(KeySecret, ConfigType.Password, "The password of that file.") { Group = ChangeConfig.Connection },
-        ChangeConfig.List(DatabaseInclude, "Regular expressions for the databases to read. Left out, all are, but for the server's own."),
+        ChangeConfig.List(
+            DatabaseInclude,
+            "Regular expressions for the databases to read. Left out, all are, but for the server's own."),
         ChangeConfig.List(DatabaseExclude, "Regular expressions for the databases to leave out."),
         .. ChangeConfig.TableKeys("DATABASE.TABLE").Select(RestrictSnapshotModes),
         new(Locking, ConfigType.String, "Whether writers of MySQL wait for a moment when a snapshot begins. With none, some changes may come twice.")
@@ -70,7 +98,10 @@ internal static class MySqlConfig
         },
         new(LockTimeout, ConfigType.Int, "How long that lock is waited for, before another try.")
         {
-            Default = "10000", Importance = ConfigImportance.Low, Group = ChangeConfig.Tables, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "10000",
+            Importance = ConfigImportance.Low,
+            Group = ChangeConfig.Tables,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         .. ChangeConfig.RecordKeys("adaptive_time_microseconds", "connect", "isostring"),
         new(Unsigned, ConfigType.String, "What becomes of BIGINT UNSIGNED: an int64, which holds only half of its values, or a decimal.")
@@ -80,7 +111,10 @@ internal static class MySqlConfig
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
-        [.. ChangeConfig.FindProblems(config, DatabaseInclude, DatabaseExclude), .. ChangeConfig.Reject(config, Missing)];
+        [
+            .. ChangeConfig.FindProblems(config, DatabaseInclude, DatabaseExclude),
+            .. ChangeConfig.Reject(config, Missing),
+        ];
 
     private static string? FindServerIdProblem(object value) =>
         (long)value is < 1 or > uint.MaxValue ? $"Value must be between 1 and {uint.MaxValue}" : null;

@@ -20,7 +20,8 @@ internal sealed class MySqlSettings(ConfigValues config, string connector)
     public bool HasPreciseUnsigned { get; } = ReadLowerCase(config, MySqlConfig.Unsigned) == "precise";
 
     public bool IsCaptured(TableName table) =>
-        table.Database is not ("mysql" or "sys" or "information_schema" or "performance_schema") && HasTable(table.Database, table.Name);
+        table.Database is not ("mysql" or "sys" or "information_schema" or "performance_schema")
+        && HasTable(table.Database, table.Name);
 
     private static uint ReadOrGenerateServerId(ConfigValues config)
     {

@@ -107,7 +107,10 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         return base.TrySetProperty(connection, key, value);
     }
 
-    /// <remarks>Tables report SQL's type names. Queries report the names of <see cref="OracleDbType"/>, which has six for NUMBER.</remarks>
+    /// <remarks>
+    /// Tables report SQL's type names. Queries report the names of <see cref="OracleDbType"/>, which has six for
+    /// NUMBER.
+    /// </remarks>
     public override ColumnType? Classify(TypeName type) => type.Name switch
     {
         "number" or "float" or "decimal" or "int16" or "int32" or "int64" or "single" or "double" =>
@@ -115,13 +118,17 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         "binary_float" or "binaryfloat" => ColumnKind.Float32,
         "binary_double" or "binarydouble" => ColumnKind.Float64,
         "date" => ColumnKind.Timestamp,
-        "timestamp with time zone" or "timestamp with local time zone" or "timestamptz" or "timestampltz" => ColumnKind.Moment,
+        "timestamp with time zone" or "timestamp with local time zone" or "timestamptz" or "timestampltz" =>
+            ColumnKind.Moment,
         "raw" or "long raw" or "longraw" or "bfile" => ColumnKind.Bytes,
         "intervalym" or "intervalds" => ColumnKind.String,
         _ => null,
     };
 
-    /// <remarks>A primary key has at most 6398 bytes with the usual size of blocks, and a character counts as four. So three texts fit.</remarks>
+    /// <remarks>
+    /// A primary key has at most 6398 bytes with the usual size of blocks, and a character counts as four. So three
+    /// texts fit.
+    /// </remarks>
     public override string? ColumnFor(ColumnType type, bool isKey) => type.Kind switch
     {
         ColumnKind.Boolean => "NUMBER(1,0)",
@@ -156,13 +163,16 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         oracle.InitialLOBFetchSize = -1;
     }
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var row = string.Join(", ", values.Zip(keys.Concat(others), (value, column) => $"{value} {column}"));
         return Merge(table, $"(SELECT {row} FROM DUAL) incoming", keys, others);
     }
 
-    /// <remarks>The parameter gets the column's own type. Otherwise Oracle converts the column, and cannot use its index.</remarks>
+    /// <remarks>
+    /// The parameter gets the column's own type. Otherwise Oracle converts the column, and cannot use its index.
+    /// </remarks>
     public override void SetValue(DbParameter parameter, object? value, TypeName type, ColumnKind kind)
     {
         var oracle = (OracleParameter)parameter;
@@ -178,7 +188,8 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         {
             // The provider's own type states the offset, so that the session's time zone plays no part.
             var nanoseconds = (int)(utc.Ticks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick);
-            oracle.Value = new OracleTimeStampTZ(utc.Year, utc.Month, utc.Day, utc.Hour, utc.Minute, utc.Second, nanoseconds, "+00:00");
+            oracle.Value = new OracleTimeStampTZ(
+                utc.Year, utc.Month, utc.Day, utc.Hour, utc.Minute, utc.Second, nanoseconds, "+00:00");
         }
         else
         {
@@ -210,7 +221,9 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     public override bool IsPassing(DbException error) =>
         error is OracleException rejection && (rejection.IsRecoverable || TransientErrors.Contains(rejection.Number));
 
-    /// <remarks>Violated constraints, values that are too large or of another type, and dates and times that cannot be parsed.</remarks>
+    /// <remarks>
+    /// Violated constraints, values that are too large or of another type, and dates and times that cannot be parsed.
+    /// </remarks>
     public override bool IsDataError(DbException error) => error is OracleException
     {
         Number: 1 or 1400 or 1402 or 1407 or 2290 or 2291 or 2292

@@ -3,7 +3,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Oracle;
 
-/// <summary>A URL of Oracle's Java driver: <c>jdbc:oracle:thin:user/password@address</c>, where user and password may be left out.</summary>
+/// <summary>
+/// A URL of Oracle's Java driver: <c>jdbc:oracle:thin:user/password@address</c>, where user and password may be left
+/// out.
+/// </summary>
 /// <param name="DataSource">The address as the provider takes it.</param>
 internal sealed partial record ThinUrl(string DataSource, string? User, string? Password)
 {
@@ -13,7 +16,8 @@ internal sealed partial record ThinUrl(string DataSource, string? User, string? 
     {
         if (Whole().Match(text) is not { Success: true, Groups: var parts })
         {
-            throw new ConfigException("The connection URL must look like jdbc:oracle:thin:@//host:1521/service or jdbc:oracle:thin:@host:1521:SID.");
+            throw new ConfigException(
+                "The connection URL must look like jdbc:oracle:thin:@//host:1521/service or jdbc:oracle:thin:@host:1521:SID.");
         }
 
         var source = ToDataSource(parts["address"].Value.Trim());
@@ -43,6 +47,7 @@ internal sealed partial record ThinUrl(string DataSource, string? User, string? 
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Whole();
 
-    [GeneratedRegex(@"^(//)?(?<host>[\w.-]+|\[[0-9A-Fa-f:.]+\]):(?<port>[0-9]+):(?<sid>[\w$#]+)\z", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(
+        @"^(//)?(?<host>[\w.-]+|\[[0-9A-Fa-f:.]+\]):(?<port>[0-9]+):(?<sid>[\w$#]+)\z", RegexOptions.ExplicitCapture)]
     private static partial Regex WithSid();
 }

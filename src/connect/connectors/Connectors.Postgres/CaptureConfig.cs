@@ -27,15 +27,26 @@ internal static class CaptureConfig
     private const int MaxSlotNameLength = 63;
 
     /// <summary>
-    /// Debezium's settings that are ignored and reported in the status. Its other settings concern only its own queues and threads.
+    /// Debezium's settings that are ignored and reported in the status. Its other settings concern only its own queues
+    /// and threads.
     /// </summary>
     public static IReadOnlyList<string> WithoutEffect { get; } =
     [
-        "signal.data.collection", "signal.enabled.channels", "notification.enabled.channels", "message.prefix.include.list",
+        "signal.data.collection",
+        "signal.enabled.channels",
+        "notification.enabled.channels",
+        "message.prefix.include.list",
         "message.prefix.exclude.list",
-        "column.propagate.source.type", "datatype.propagate.source.type", "hstore.handling.mode", "skip.messages.without.change",
-        "slot.stream.params", "database.initial.statements",
-        "replica.identity.autoset.values", "money.fraction.digits", "flush.lsn.source", "lsn.flush.mode",
+        "column.propagate.source.type",
+        "datatype.propagate.source.type",
+        "hstore.handling.mode",
+        "skip.messages.without.change",
+        "slot.stream.params",
+        "database.initial.statements",
+        "replica.identity.autoset.values",
+        "money.fraction.digits",
+        "flush.lsn.source",
+        "lsn.flush.mode",
     ];
 
     public static ConfigDefinition Definition() =>
@@ -54,8 +65,16 @@ internal static class CaptureConfig
         {
             IsPath = true, Group = ChangeConfig.Connection
         },
-        new(SslCertificate, ConfigType.String, "A PEM file with the client's certificate.") { IsPath = true, Group = ChangeConfig.Connection },
-        new(SslKey, ConfigType.String, "A PEM file with its private key.") { IsPath = true, Group = ChangeConfig.Connection },
+        new(SslCertificate, ConfigType.String, "A PEM file with the client's certificate.")
+        {
+            IsPath = true,
+            Group = ChangeConfig.Connection,
+        },
+        new(SslKey, ConfigType.String, "A PEM file with its private key.")
+        {
+            IsPath = true,
+            Group = ChangeConfig.Connection,
+        },
         new(SslSecret, ConfigType.Password, "The password of the private key.") { Group = ChangeConfig.Connection },
         new(Plugin, ConfigType.String, "How the server decodes its log.")
         {
@@ -83,7 +102,9 @@ internal static class CaptureConfig
             CreatePublication, ConfigType.String,
             "Which publication to create where there is none: for all tables, for those of the lists, for none; or an error.")
         {
-            Default = "all_tables", Group = Replication, AllowedValues = ["all_tables", "filtered", "no_tables", "disabled"],
+            Default = "all_tables",
+            Group = Replication,
+            AllowedValues = ["all_tables", "filtered", "no_tables", "disabled"],
         },
         new(ThroughRoot, ConfigType.Boolean, "Whether a publication that is created names the partitioned table in place of its partitions.")
         {
@@ -91,7 +112,10 @@ internal static class CaptureConfig
         },
         new(StatusIntervalMs, ConfigType.Int, "How often the server is told what it may forget.")
         {
-            Default = "10000", Group = Replication, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "10000",
+            Group = Replication,
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         ChangeConfig.List(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
         ChangeConfig.List(SchemaExclude, "Regular expressions for the schemas to leave out."),
@@ -107,7 +131,8 @@ internal static class CaptureConfig
         },
     ];
 
-    public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) => ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude);
+    public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
+        ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude);
 
     private static string? FindPluginProblem(object value) =>
         (string)value == "pgoutput" ? null : "Only pgoutput is supported: every server since PostgreSQL 10 has it";

@@ -1,7 +1,8 @@
 namespace Milena.Connectors.Postgres;
 
 /// <summary>The settings that only PostgreSQL has.</summary>
-internal sealed class CaptureSettings(ConfigValues config) : ChangeSettings(config, CaptureConfig.SchemaInclude, CaptureConfig.SchemaExclude)
+internal sealed class CaptureSettings(ConfigValues config)
+    : ChangeSettings(config, CaptureConfig.SchemaInclude, CaptureConfig.SchemaExclude)
 {
     public string Database { get; } = config.GetString(CaptureConfig.Database);
 

@@ -1,6 +1,8 @@
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Brings each change of a PostgreSQL database's rows into topics, in the order in which transactions were committed.</summary>
+/// <summary>
+/// Brings each change of a PostgreSQL database's rows into topics, in the order in which transactions were committed.
+/// </summary>
 [Plugin("io.debezium.connector.postgresql.PostgresConnector")]
 public sealed class PostgresConnector() : ChangeConnector(CaptureConfig.Definition())
 {
@@ -8,7 +10,8 @@ public sealed class PostgresConnector() : ChangeConnector(CaptureConfig.Definiti
 
     public override SourceTask CreateTask() => new PostgresTask();
 
-    private protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config) => CaptureConfig.FindProblems(config);
+    private protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
+        CaptureConfig.FindProblems(config);
 
     private protected override IEnumerable<string> FindIgnored(ConfigValues config) => CaptureConfig.WithoutEffect;
 

@@ -3,7 +3,10 @@ using Npgsql;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Delivers the changes of one database. Between two polls it learns which offsets are stored, and confirms them to the server.</summary>
+/// <summary>
+/// Delivers the changes of one database. Between two polls it learns which offsets are stored, and confirms them to the
+/// server.
+/// </summary>
 internal sealed partial class PostgresTask : ChangeTask
 {
     private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
@@ -12,9 +15,11 @@ internal sealed partial class PostgresTask : ChangeTask
     private CaptureSettings _settings = null!;
     private ChangeSource? _source;
 
-    protected override TimeSpan StoreInterval => _settings.StatusInterval < StoreEvery ? _settings.StatusInterval : StoreEvery;
+    protected override TimeSpan StoreInterval =>
+        _settings.StatusInterval < StoreEvery ? _settings.StatusInterval : StoreEvery;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = new CaptureSettings(config);
         _context = context;
@@ -47,8 +52,8 @@ internal sealed partial class PostgresTask : ChangeTask
 
     public override async ValueTask DisposeAsync()
     {
-        // Send no last confirmation: Npgsql cannot send one while replication starts or ends. The server keeps a little more of its log, and the
-        // next run continues after the stored offset.
+        // Send no last confirmation: Npgsql cannot send one while replication starts or ends. The server keeps a little
+        // more of its log, and the next run continues after the stored offset.
         await base.DisposeAsync();
         if (_source is not null && _settings.DropsSlot && !_context.IsPreview)
         {
@@ -69,6 +74,8 @@ internal sealed partial class PostgresTask : ChangeTask
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The replication slot {Slot} is still there, and keeps the log of the server: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "The replication slot {Slot} is still there, and keeps the log of the server: {Reason}")]
     private static partial void NotDropped(ILogger log, string slot, string reason);
 }

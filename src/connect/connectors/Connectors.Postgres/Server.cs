@@ -5,13 +5,14 @@ using Npgsql.Replication;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Connections to the database. Values are read in the server's text format, which the session options make the same on every server.
+/// Connections to the database. Values are read in the server's text format, which the session options make the same on
+/// every server.
 /// </summary>
 internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
 {
     /// <summary>
-    /// The session options. Timeouts are off, as in pg_dump: those set for applications would abort every long snapshot, while
-    /// the slot holds the log. Compiling a query of the catalog would take much longer than running it.
+    /// The session options. Timeouts are off, as in pg_dump: those set for applications would abort every long
+    /// snapshot, while the slot holds the log. Compiling a query of the catalog would take much longer than running it.
     /// </summary>
     private const string Options = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
         + "-c DateStyle=ISO -c IntervalStyle=iso_8601 -c TimeZone=UTC -c bytea_output=hex -c extra_float_digits=3 -c lc_monetary=C -c jit=off";
@@ -23,7 +24,8 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
         Username = config.GetString(ChangeConfig.User),
         Password = config.Find(ChangeConfig.Secret),
         Database = config.GetString(CaptureConfig.Database),
-        SslMode = Enum.Parse<SslMode>(config.GetString(CaptureConfig.SslMode).Replace("-", "", StringComparison.Ordinal), ignoreCase: true),
+        SslMode = Enum.Parse<SslMode>(
+            config.GetString(CaptureConfig.SslMode).Replace("-", "", StringComparison.Ordinal), ignoreCase: true),
         RootCertificate = config.Find(CaptureConfig.SslRoot),
         SslCertificate = config.Find(CaptureConfig.SslCertificate),
         SslKey = config.Find(CaptureConfig.SslKey),
@@ -56,7 +58,10 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
 
     public async Task<LogicalReplicationConnection> OpenReplicationAsync(CancellationToken cancellation)
     {
-        var connection = new LogicalReplicationConnection(_connectionString) { WalReceiverStatusInterval = statusInterval };
+        var connection = new LogicalReplicationConnection(_connectionString)
+        {
+            WalReceiverStatusInterval = statusInterval,
+        };
         try
         {
             await connection.Open(cancellation);
@@ -70,12 +75,13 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
     }
 
     /// <summary>Whether an exception comes from the server or the network.</summary>
-    public static bool IsServerError(Exception error) => error is NpgsqlException or IOException or SocketException or TimeoutException;
+    public static bool IsServerError(Exception error) =>
+        error is NpgsqlException or IOException or SocketException or TimeoutException;
 
     /// <summary>Classifies a failure: retriable, as when the server restarts, or one that a user must fix.</summary>
     /// <param name="wasConnected">
-    /// Whether the server was sending changes. A server that shuts down ends the stream in ways that Npgsql does not expect, so only a new
-    /// connection shows what is wrong.
+    /// Whether the server was sending changes. A server that shuts down ends the stream in ways that Npgsql does not
+    /// expect, so only a new connection shows what is wrong.
     /// </param>
     public ConnectException Explain(Exception error, bool wasConnected)
     {
@@ -94,16 +100,21 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
         return new ConnectException($"{Where} refuses: {reason}", error);
     }
 
-    /// <summary>Whether an error is temporary. That includes 55006: the slot of a broken connection stays in use until the server notices.</summary>
+    /// <summary>
+    /// Whether an error is temporary. That includes 55006: the slot of a broken connection stays in use until the
+    /// server notices.
+    /// </summary>
     public static bool IsTransient(Exception error) => error switch
     {
         // The functions that list a publication open each table, and fail at one that is dropped just then.
         PostgresException { SqlState: PostgresErrorCodes.InternalError, Routine: "relation_open" } => true,
         PostgresException rejected =>
             rejected.IsTransient
-                || rejected.SqlState is PostgresErrorCodes.ObjectInUse or PostgresErrorCodes.AdminShutdown or PostgresErrorCodes.CrashShutdown
+                || rejected.SqlState is PostgresErrorCodes.ObjectInUse or PostgresErrorCodes.AdminShutdown
+                    or PostgresErrorCodes.CrashShutdown
                     or PostgresErrorCodes.CannotConnectNow,
-        NpgsqlException broken => broken.IsTransient || broken.InnerException is IOException or SocketException or TimeoutException,
+        NpgsqlException broken =>
+            broken.IsTransient || broken.InnerException is IOException or SocketException or TimeoutException,
         _ => error is IOException or SocketException or TimeoutException,
     };
 }

@@ -29,7 +29,8 @@ public abstract class BucketSinkConnector : SinkConnector
 
     public override IEnumerable<string> OtherKeys => [.. SinkConfig.WithoutEffect, .. _kind.WithoutEffect];
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         _kind.FindProblemsAsync(config, ConfigCheck.FindProblems(config, _kind), cancellation);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -43,7 +44,8 @@ public abstract class BucketSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new S3SinkTask(TimeProvider.System, _kind);

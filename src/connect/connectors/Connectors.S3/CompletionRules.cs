@@ -6,7 +6,8 @@ namespace Milena.Connectors.S3;
 /// <param name="Schedule">The period of completions by the clock, counted from midnight.</param>
 /// <param name="EndsWithFolder">Whether a record for another folder completes them.</param>
 /// <param name="Objects">The maximum number of open objects.</param>
-internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan Schedule, TimeZoneInfo Zone, bool EndsWithFolder, int Objects)
+internal sealed record CompletionRules(
+    int Records, TimeSpan Interval, TimeSpan Schedule, TimeZoneInfo Zone, bool EndsWithFolder, int Objects)
 {
     private const int DefaultMaxOpenObjects = 1000;
 
@@ -19,11 +20,14 @@ internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan 
             ToPeriod(interval),
             ToPeriod(config.GetLong(SinkConfig.RotateSchedule)),
             Zones.Find(config.GetString(PartitionConfig.TimeZone))!,
-            EndsWithFolder: interval > 0 && PartitionConfig.IsByTime(config) && config.GetBoolean(SinkConfig.RotateOnChange),
+            EndsWithFolder: interval > 0
+                && PartitionConfig.IsByTime(config)
+                && config.GetBoolean(SinkConfig.RotateOnChange),
             Objects: objects > 0 ? objects : DefaultMaxOpenObjects);
     }
 
-    public DateTimeOffset GetNextScheduledTime(DateTimeOffset now) => Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.NextPeriod(now, Schedule);
+    public DateTimeOffset GetNextScheduledTime(DateTimeOffset now) =>
+        Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.NextPeriod(now, Schedule);
 
     private static TimeSpan ToPeriod(long ms) =>
         ms > 0 && ms < TimeSpan.MaxValue.TotalMilliseconds ? TimeSpan.FromMilliseconds(ms) : TimeSpan.MaxValue;

@@ -5,7 +5,10 @@ internal sealed class NullRules(ConfigValues config)
 {
     private readonly string _behaviour = config.GetString(SinkConfig.NullValues).ToLowerInvariant();
 
-    /// <summary>Whether skipped records are reported. Never with <c>errors.tolerance=none</c>, where a report would end the task.</summary>
+    /// <summary>
+    /// Whether skipped records are reported. Never with <c>errors.tolerance=none</c>, where a report would end the
+    /// task.
+    /// </summary>
     private readonly bool _reports = config.GetBoolean(SinkConfig.ReportNulls)
         && "all".Equals(config.Settings.GetValueOrDefault("errors.tolerance"), StringComparison.OrdinalIgnoreCase);
 
@@ -22,7 +25,9 @@ internal sealed class NullRules(ConfigValues config)
             return ValueTask.CompletedTask;
         }
 
-        var advice = isError ? $": {SinkConfig.NullValues} can leave such records out (ignore) or keep their keys (write)" : "";
+        var advice = isError
+            ? $": {SinkConfig.NullValues} can leave such records out (ignore) or keep their keys (write)"
+            : "";
         return context.RejectAsync(record, new DataException($"The record has no value{advice}."), cancellation);
     }
 }

@@ -5,9 +5,11 @@ namespace Milena.Connectors.S3;
 
 /// <summary>An object that is not complete, with the objects for keys and headers that belong to it.</summary>
 /// <param name="name">The name without suffix and extension.</param>
-internal sealed class OpenObject(string name, string topic, Schema? schema, IReadOnlyList<ObjectPart> parts, StagingArea area) : IDisposable
+internal sealed class OpenObject(
+    string name, string topic, Schema? schema, IReadOnlyList<ObjectPart> parts, StagingArea area) : IDisposable
 {
-    private readonly List<Part> _parts = [.. parts.Select(part => new Part(part, part.Format.Begin(), new StagedBytes(area)))];
+    private readonly List<Part> _parts =
+        [.. parts.Select(part => new Part(part, part.Format.Begin(), new StagedBytes(area)))];
 
     /// <summary>The topic of its records, after the transforms.</summary>
     public string Topic => topic;
@@ -26,7 +28,8 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
 
     public long Bytes => _parts.Sum(part => part.Staged.Length);
 
-    public bool CanAccept(SinkRecord record) => _parts.TrueForAll(part => part.Content.Takes(part.Definition.View(record).Schema));
+    public bool CanAccept(SinkRecord record) =>
+        _parts.TrueForAll(part => part.Content.Takes(part.Definition.View(record).Schema));
 
     /// <exception cref="DataException">The format cannot hold the record. The object is unchanged.</exception>
     public void Add(SinkRecord record, ArrayBufferWriter<byte> scratch)
@@ -57,7 +60,8 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
 
     /// <inheritdoc cref="TableContent.SealSchema"/>
     /// <returns>Null for an object without values, and for a format without a schema.</returns>
-    public Schema? SealSchema() => (_parts.Find(part => part.Definition.IsValue)?.Content as TableContent)?.SealSchema();
+    public Schema? SealSchema() =>
+        (_parts.Find(part => part.Definition.IsValue)?.Content as TableContent)?.SealSchema();
 
     /// <summary>Whether the store has an object of this name, with its companions.</summary>
     public async Task<bool> ExistsAsync(ObjectStore store, CancellationToken cancellation)
@@ -67,7 +71,9 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
     }
 
     /// <summary>Uploads the object and its companions. Those that are already stored are skipped.</summary>
-    /// <remarks>The values come last, or the keys of tombstones, so that a reader who finds them also finds their companions.</remarks>
+    /// <remarks>
+    /// The values come last, or the keys of tombstones, so that a reader who finds them also finds their companions.
+    /// </remarks>
     /// <param name="mayBeLeft">Whether an earlier try may have left parts in the store.</param>
     public async Task StoreAsync(ObjectStore store, ObjectTags? tags, bool mayBeLeft, CancellationToken cancellation)
     {
@@ -87,7 +93,8 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
                 }
                 catch (DataException e)
                 {
-                    // Fail the task: values are checked before they are staged, so no single record can be rejected now.
+                    // Fail the task: values are checked before they are staged, so no single record can be rejected
+                    // now.
                     throw new ConnectException($"The object {key} cannot be written: {e.Message}", e);
                 }
 

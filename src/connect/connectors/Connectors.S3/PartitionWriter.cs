@@ -4,7 +4,8 @@ using Milena.Connectors.S3.Iceberg;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// Sorts the records of one partition into objects. All open objects are completed together, so that there is a single offset from which to resume.
+/// Sorts the records of one partition into objects. All open objects are completed together, so that there is a single
+/// offset from which to resume.
 /// </summary>
 internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
 {
@@ -26,7 +27,9 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     private int _recordCount;
     private bool _isCompleting;
 
-    /// <summary>Stored objects with the names of the open ones have the same records, and then lost ones, so they must stay.</summary>
+    /// <summary>
+    /// Stored objects with the names of the open ones have the same records, and then lost ones, so they must stay.
+    /// </summary>
     private bool _endsAtFork;
 
     /// <summary>An earlier task, or an earlier try, may have sent parts of the next objects.</summary>
@@ -104,7 +107,8 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     }
 
     /// <returns>Null for a record that is not written.</returns>
-    private async ValueTask<Place?> FindPlaceAsync(SinkRecord record, DateTimeOffset now, CancellationToken cancellation)
+    private async ValueTask<Place?> FindPlaceAsync(
+        SinkRecord record, DateTimeOffset now, CancellationToken cancellation)
     {
         try
         {
@@ -130,7 +134,9 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
         }
     }
 
-    /// <summary>These rotations follow the wall clock. If it is set back, they end the objects instead of waiting for it.</summary>
+    /// <summary>
+    /// These rotations follow the wall clock. If it is set back, they end the objects instead of waiting for it.
+    /// </summary>
     private bool IsTimeUp(DateTimeOffset now)
     {
         var hasLeftPeriod = now >= _scheduledRotation || _rules.GetNextScheduledTime(now) < _scheduledRotation;
@@ -158,14 +164,20 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
             || !open.CanAccept(SchemaChangePolicy.ProjectRecord(open.Schema, record));
     }
 
-    private async ValueTask AppendToObjectAsync(SinkRecord record, Place place, DateTimeOffset now, CancellationToken cancellation)
+    private async ValueTask AppendToObjectAsync(
+        SinkRecord record, Place place, DateTimeOffset now, CancellationToken cancellation)
     {
         var needsRotation = _openObjects.Count > 0 && NeedsRotationBefore(record, place, now);
         var open = needsRotation ? null : _openObjects.GetValueOrDefault(place.Folder);
         var isNew = open is null;
         try
         {
-            open ??= new OpenObject(sink.GetObjectName(record, place.Folder), record.Topic, record.ValueSchema, sink.GetParts(record), sink.Area);
+            open ??= new OpenObject(
+                sink.GetObjectName(record, place.Folder),
+                record.Topic,
+                record.ValueSchema,
+                sink.GetParts(record),
+                sink.Area);
             open.Add(SchemaChangePolicy.ProjectRecord(open.Schema, record), _scratch);
             if (needsRotation)
             {
@@ -215,7 +227,8 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
                 await _feed.AddColumnsAsync(_openObjects.Values, cancellation);
             }
 
-            foreach (var group in _openObjects.Values.Where(openObject => openObject.Bytes <= SmallBytes).Chunk(MaxConcurrency))
+            foreach (var group in _openObjects.Values.Where(openObject => openObject.Bytes <= SmallBytes)
+                .Chunk(MaxConcurrency))
             {
                 await Task.WhenAll(group.Select(openObject => StoreAsync(openObject, cancellation)));
             }

@@ -3,7 +3,8 @@ using Milena.ObjectStorage;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// Buffers records until an object is complete. Offsets are committed only for complete objects, so a restarted task writes the same objects.
+/// Buffers records until an object is complete. Offsets are committed only for complete objects, so a restarted task
+/// writes the same objects.
 /// </summary>
 internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
 {
@@ -62,7 +63,8 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
     }
 
     /// <summary>Discards the incomplete objects of these partitions. The next task reads their records again.</summary>
-    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
+    public override ValueTask CloseAsync(
+        IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
         foreach (var partition in partitions)
         {
@@ -113,7 +115,8 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
             {
                 _isWaiting = true;
                 _context.ReportFailure(
-                    Subject, $"{_dependencies!.Store.Where} is slow: objects have been on their way for more than {SlowAfter.TotalSeconds} s.");
+                    Subject,
+                    $"{_dependencies!.Store.Where} is slow: objects have been on their way for more than {SlowAfter.TotalSeconds} s.");
             }
 
             await done.CancelAsync();

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// Decides whether a record with another schema can go into an object (<c>schema.compatibility</c>), and projects it to the object's schema.
+/// Decides whether a record with another schema can go into an object (<c>schema.compatibility</c>), and projects it to
+/// the object's schema.
 /// </summary>
 internal sealed class SchemaChangePolicy(string compatibility)
 {
@@ -14,7 +15,8 @@ internal sealed class SchemaChangePolicy(string compatibility)
     private readonly string _compatibility = compatibility.ToUpperInvariant();
 
     /// <summary>
-    /// Whether an object accepts a record's schema. Without versions it is unknown which schema is newer, so every change completes the object.
+    /// Whether an object accepts a record's schema. Without versions it is unknown which schema is newer, so every
+    /// change completes the object.
     /// </summary>
     public bool CanAccept(Schema? current, Schema? next)
     {
@@ -28,12 +30,16 @@ internal sealed class SchemaChangePolicy(string compatibility)
             return true;
         }
 
-        if (_compatibility == "NONE" || current.Version is not { } currentVersion || next.Version is not { } nextVersion)
+        if (_compatibility == "NONE"
+            || current.Version is not { } currentVersion
+            || next.Version is not { } nextVersion)
         {
             return false;
         }
 
-        var isVersionAllowed = _compatibility == "FORWARD" ? nextVersion >= currentVersion : nextVersion <= currentVersion;
+        var isVersionAllowed = _compatibility == "FORWARD"
+            ? nextVersion >= currentVersion
+            : nextVersion <= currentVersion;
         return isVersionAllowed && CanProject(next, current);
     }
 
@@ -64,7 +70,8 @@ internal sealed class SchemaChangePolicy(string compatibility)
         {
             SchemaType.Struct => to.Fields.All(field => CanFillField(from, field)),
             SchemaType.Array => CanProject(from.ValueSchema!, to.ValueSchema!),
-            SchemaType.Map => CanProject(from.KeySchema!, to.KeySchema!) && CanProject(from.ValueSchema!, to.ValueSchema!),
+            SchemaType.Map =>
+                CanProject(from.KeySchema!, to.KeySchema!) && CanProject(from.ValueSchema!, to.ValueSchema!),
             _ => true,
         };
     }
@@ -119,7 +126,8 @@ internal sealed class SchemaChangePolicy(string compatibility)
 
                 return result;
             case IReadOnlyDictionary<object, object?> map:
-                return map.ToDictionary(pair => Project(to.KeySchema!, pair.Key)!, pair => Project(to.ValueSchema!, pair.Value));
+                return map.ToDictionary(
+                    pair => Project(to.KeySchema!, pair.Key)!, pair => Project(to.ValueSchema!, pair.Value));
             case string or byte[]:
                 return value;
             case IReadOnlyList<object?> list:

@@ -31,7 +31,9 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
 
     public ObjectStore Store { get; } = new(config, kind, context.Logger);
 
-    /// <summary>Whether the same records always make the same objects, because the time of writing has no part in it.</summary>
+    /// <summary>
+    /// Whether the same records always make the same objects, because the time of writing has no part in it.
+    /// </summary>
     public bool IsRepeatable
     {
         get
@@ -46,7 +48,10 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     /// <summary>Null unless the sink keeps Iceberg tables.</summary>
     public IcebergTables? Tables => field ??= IcebergTables.From(context, config, Store.Bucket);
 
-    /// <summary>The name of an object that starts with this record. An object of a table must never be replaced, so no other gets its name.</summary>
+    /// <summary>
+    /// The name of an object that starts with this record. An object of a table must never be replaced, so no other
+    /// gets its name.
+    /// </summary>
     public string GetObjectName(SinkRecord record, string folder)
     {
         if (Tables is null)
@@ -81,8 +86,8 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     }
 
     /// <summary>
-    /// An object that the clock ends may be shorter than the one of its name from before a fork, which may have the only copy of lost records. So
-    /// such objects are all numbered as after the last fork.
+    /// An object that the clock ends may be shorter than the one of its name from before a fork, which may have the
+    /// only copy of lost records. So such objects are all numbered as after the last fork.
     /// </summary>
     private long GetOffsetForName(SinkRecord record)
     {
@@ -94,7 +99,10 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
         return record.Origin.Offset;
     }
 
-    /// <summary>A table lists its objects by addresses. Readers end these at # and ?, and one object that they miss fails every query.</summary>
+    /// <summary>
+    /// A table lists its objects by addresses. Readers end these at # and ?, and one object that they miss fails every
+    /// query.
+    /// </summary>
     private static string EscapeForAddress(string folder) => folder.Replace("#", "%23", StringComparison.Ordinal)
         .Replace("?", "%3F", StringComparison.Ordinal).Replace("\\", "%5C", StringComparison.Ordinal);
 }

@@ -14,7 +14,8 @@ internal interface ISession : IAsyncDisposable
 {
     /// <param name="parameters">Of type int, string or <see cref="Lsn"/>.</param>
     /// <returns>Each value as <see cref="Session.FormatValue"/> writes it.</returns>
-    IAsyncEnumerable<string?[]> ReadAsync(string statement, IReadOnlyList<(string Name, object Value)> parameters, CancellationToken cancellation);
+    IAsyncEnumerable<string?[]> ReadAsync(
+        string statement, IReadOnlyList<(string Name, object Value)> parameters, CancellationToken cancellation);
 }
 
 /// <summary>The only code that uses the driver's connection.</summary>
@@ -34,7 +35,8 @@ internal sealed class Session(SqlConnection connection) : ISession
             await connection.DisposeAsync();
             if (e is NotSupportedException)
             {
-                throw new ConnectException($"SQL Server's driver cannot run here: {e.Message} {SqlServerErrors.Needs}", e);
+                throw new ConnectException(
+                    $"SQL Server's driver cannot run here: {e.Message} {SqlServerErrors.Needs}", e);
             }
 
             throw;
@@ -43,7 +45,9 @@ internal sealed class Session(SqlConnection connection) : ISession
 
     public static string Quote(string name) => $"[{name.Replace("]", "]]", StringComparison.Ordinal)}]";
 
-    /// <summary>Writes a value of the driver without loss. Bytes are hexadecimal, and a time with an offset is in UTC.</summary>
+    /// <summary>
+    /// Writes a value of the driver without loss. Bytes are hexadecimal, and a time with an offset is in UTC.
+    /// </summary>
     public static string? FormatValue(object value) => value switch
     {
         DBNull => null,
@@ -57,7 +61,9 @@ internal sealed class Session(SqlConnection connection) : ISession
     };
 
     public async IAsyncEnumerable<string?[]> ReadAsync(
-        string statement, IReadOnlyList<(string Name, object Value)> parameters, [EnumeratorCancellation] CancellationToken cancellation)
+        string statement,
+        IReadOnlyList<(string Name, object Value)> parameters,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var command = new SqlCommand(statement, connection);
         foreach (var (name, value) in parameters)

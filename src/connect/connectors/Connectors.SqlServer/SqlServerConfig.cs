@@ -24,35 +24,55 @@ internal static class SqlServerConfig
 
     private static readonly ConfigKey[] DriverKeys =
     [
-        new(Encrypt, ConfigType.String, "Whether the connection is encrypted. Left out, it is.") { AllowedValues = ["true", "false", "strict"] },
+        new(Encrypt, ConfigType.String, "Whether the connection is encrypted. Left out, it is.")
+        {
+            AllowedValues = ["true", "false", "strict"],
+        },
         new(Trust, ConfigType.Boolean, "Whether any certificate of the server is accepted. Left out, the machine must trust it."),
         new(CertificateHost, ConfigType.String, "The name in the server's certificate, if it is not that of the host."),
-        new(Intent, ConfigType.String, "ReadOnly reads a secondary replica of an availability group.") { AllowedValues = ["ReadWrite", "ReadOnly"] },
+        new(Intent, ConfigType.String, "ReadOnly reads a secondary replica of an availability group.")
+        {
+            AllowedValues = ["ReadWrite", "ReadOnly"],
+        },
         new(Subnets, ConfigType.Boolean, "Whether all addresses of the host are tried at once."),
     ];
 
-    /// <summary>Debezium's settings that would change the records or the login, and are refused unless they are empty or false.</summary>
+    /// <summary>
+    /// Debezium's settings that would change the records or the login, and are refused unless they are empty or false.
+    /// </summary>
     private static readonly string[] UnsupportedKeys =
     [
         "database.dbname", "internal.capture.instance.include.list", "internal.capture.instance.exclude.list",
-        .. DriverPrefixes.SelectMany(prefix => new[] { $"{prefix}trustStore", $"{prefix}integratedSecurity", $"{prefix}authentication" }),
+        .. DriverPrefixes.SelectMany(
+            prefix => new[] { $"{prefix}trustStore", $"{prefix}integratedSecurity", $"{prefix}authentication" }),
     ];
 
     /// <summary>Debezium's settings that are ignored and reported in the status.</summary>
     private static readonly string[] IgnoredKeys =
     [
-        "include.schema.changes", "schema.history.internal.kafka.topic", "signal.data.collection", "signal.enabled.channels",
-        "notification.enabled.channels", "column.propagate.source.type", "datatype.propagate.source.type", "skip.messages.without.change",
-        "snapshot.locking.mode", "data.query.mode", "max.iteration.transactions", "event.processing.failure.handling.mode",
+        "include.schema.changes",
+        "schema.history.internal.kafka.topic",
+        "signal.data.collection",
+        "signal.enabled.channels",
+        "notification.enabled.channels",
+        "column.propagate.source.type",
+        "datatype.propagate.source.type",
+        "skip.messages.without.change",
+        "snapshot.locking.mode",
+        "data.query.mode",
+        "max.iteration.transactions",
+        "event.processing.failure.handling.mode",
     ];
 
-    private static readonly string[] SnapshotModes = ["initial", "initial_only", "always", "no_data", "schema_only", "when_needed"];
+    private static readonly string[] SnapshotModes =
+        ["initial", "initial_only", "always", "no_data", "schema_only", "when_needed"];
 
     public static IEnumerable<string> OtherKeys => [.. ChangeConfig.OtherKeys, .. UnsupportedKeys, .. IgnoredKeys];
 
     public static ConfigDefinition Definition() =>
     [
-        .. ChangeConfig.ConnectionKeys("1433", "A user who may read the tables and the schema cdc, as the role db_datareader may."),
+        .. ChangeConfig.ConnectionKeys(
+            "1433", "A user who may read the tables and the schema cdc, as the role db_datareader may."),
         new(Databases, ConfigType.List, "The databases whose changes are read. Each needs a task.")
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = ChangeConfig.Connection
@@ -67,11 +87,16 @@ internal static class SqlServerConfig
         .. ChangeConfig.TableKeys("SCHEMA.TABLE").Select(RestrictSnapshotModes),
         new(Isolation, ConfigType.String, "How a snapshot reads a table. With repeatable_read, writers wait until the table has been read.")
         {
-            Default = "repeatable_read", Group = ChangeConfig.Tables, AllowedValues = ["repeatable_read", "read_committed", "snapshot"]
+            Default = "repeatable_read",
+            Group = ChangeConfig.Tables,
+            AllowedValues = ["repeatable_read", "read_committed", "snapshot"]
         },
         new(PollIntervalMs, ConfigType.Int, "How often the server is asked for new changes.")
         {
-            Default = "500", Importance = ConfigImportance.Low, Group = ChangeConfig.Tables, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "500",
+            Importance = ConfigImportance.Low,
+            Group = ChangeConfig.Tables,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         .. ChangeConfig.RecordKeys("adaptive", "adaptive_time_microseconds", "connect", "isostring"),
         new(Unavailable, ConfigType.String, "Stands for the old value of a text, ntext or image column, which the server does not keep.")
@@ -91,7 +116,8 @@ internal static class SqlServerConfig
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config)
     {
-        var problems = ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude).Concat(ChangeConfig.Reject(config, UnsupportedKeys));
+        var problems = ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude)
+            .Concat(ChangeConfig.Reject(config, UnsupportedKeys));
         var databases = config.GetList(Databases);
         var hasDuplicates = databases.Distinct(StringComparer.OrdinalIgnoreCase).Count() != databases.Count;
         if (databases.Count == 0 || databases.Contains("") || hasDuplicates)

@@ -1,6 +1,8 @@
 namespace Milena.Connectors.SqlServer;
 
-/// <summary>Brings each change of the rows of SQL Server's databases into topics, from the change tables that the server keeps.</summary>
+/// <summary>
+/// Brings each change of the rows of SQL Server's databases into topics, from the change tables that the server keeps.
+/// </summary>
 [Plugin("io.debezium.connector.sqlserver.SqlServerConnector")]
 public sealed class SqlServerConnector : ChangeConnector
 {
@@ -15,34 +17,44 @@ public sealed class SqlServerConnector : ChangeConnector
         : base(SqlServerConfig.Definition()) => _open = open;
 
     /// <summary>Each database has its own log, and so its own task.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation)
     {
         var databases = Started.GetList(SqlServerConfig.Databases);
         if (databases.Count > max)
         {
-            throw new ConfigException($"Each database has a task of its own, so tasks.max must be at least {databases.Count}.");
+            throw new ConfigException(
+                $"Each database has a task of its own, so tasks.max must be at least {databases.Count}.");
         }
 
-        return new([.. databases.Select(name => new Dictionary<string, string?>(Started.Settings) { [SqlServerConfig.Databases] = name })]);
+        return new(
+        [
+            .. databases.Select(
+                name => new Dictionary<string, string?>(Started.Settings) { [SqlServerConfig.Databases] = name }),
+        ]);
     }
 
     public override IEnumerable<string> OtherKeys => SqlServerConfig.OtherKeys;
 
     public override SourceTask CreateTask() => new SqlServerTask(_open);
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (!partition.ContainsKey(Envelope.Database))
         {
-            throw new ConnectException($"The partition of an offset is {{\"{Envelope.Server}\":\"PREFIX\",\"{Envelope.Database}\":\"NAME\"}}.");
+            throw new ConnectException(
+                $"The partition of an offset is {{\"{Envelope.Server}\":\"PREFIX\",\"{Envelope.Database}\":\"NAME\"}}.");
         }
 
         base.CheckOffset(partition, offset);
     }
 
-    private protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config) => SqlServerConfig.FindProblems(config);
+    private protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
+        SqlServerConfig.FindProblems(config);
 
-    private protected override IEnumerable<string> FindIgnored(ConfigValues config) => SqlServerConfig.FindIgnored(config);
+    private protected override IEnumerable<string> FindIgnored(ConfigValues config) =>
+        SqlServerConfig.FindIgnored(config);
 
     private protected override void CheckPosition(IReadOnlyDictionary<string, object?> offset) => Position.Read(offset);
 

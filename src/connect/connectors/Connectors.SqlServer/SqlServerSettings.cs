@@ -19,7 +19,8 @@ internal sealed class SqlServerSettings : ChangeSettings
             InitialCatalog = NamedDatabase,
             UserID = config.GetString(ChangeConfig.User),
             Password = config.Find(ChangeConfig.Secret) ?? "",
-            Encrypt = SqlConnectionEncryptOption.Parse(SqlServerConfig.FindForDriver(config, SqlServerConfig.Encrypt) ?? "true"),
+            Encrypt = SqlConnectionEncryptOption.Parse(
+                SqlServerConfig.FindForDriver(config, SqlServerConfig.Encrypt) ?? "true"),
             TrustServerCertificate = HasDriverSetting(SqlServerConfig.Trust, "true"),
             HostNameInCertificate = SqlServerConfig.FindForDriver(config, SqlServerConfig.CertificateHost) ?? "",
             ApplicationIntent = isReadOnly ? ApplicationIntent.ReadOnly : ApplicationIntent.ReadWrite,
@@ -31,7 +32,8 @@ internal sealed class SqlServerSettings : ChangeSettings
             ConnectRetryCount = 0,
         };
 
-        bool HasDriverSetting(string name, string value) => value.Equals(SqlServerConfig.FindForDriver(config, name), StringComparison.OrdinalIgnoreCase);
+        bool HasDriverSetting(string name, string value) =>
+            value.Equals(SqlServerConfig.FindForDriver(config, name), StringComparison.OrdinalIgnoreCase);
     }
 
     public SqlConnectionStringBuilder Connection { get; }

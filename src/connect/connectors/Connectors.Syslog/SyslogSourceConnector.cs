@@ -35,7 +35,10 @@ public sealed class SyslogSourceConnector : SourceConnector
         },
         new(Protocol, ConfigType.String, "How messages come.")
         {
-            Default = "UDP", Importance = ConfigImportance.High, Group = "Listener", AllowedValues = ["UDP", "TCP", "TCPSSL"]
+            Default = "UDP",
+            Importance = ConfigImportance.High,
+            Group = "Listener",
+            AllowedValues = ["UDP", "TCP", "TCPSSL"]
         },
         new(Address, ConfigType.String, "The address of this machine to listen on: 0.0.0.0 for all of them.")
         {
@@ -48,7 +51,9 @@ public sealed class SyslogSourceConnector : SourceConnector
         },
         new(OldTopic, ConfigType.String, "The old name of topic.")
         {
-            Importance = ConfigImportance.Low, Group = "Messages", IsVisible = config => config.Find(OldTopic) is not null
+            Importance = ConfigImportance.Low,
+            Group = "Messages",
+            IsVisible = config => config.Find(OldTopic) is not null
         },
         new(Zone, ConfigType.String, "The time zone of messages that name none, such as Europe/Oslo. Left out, that of this machine.")
         {
@@ -67,7 +72,8 @@ public sealed class SyslogSourceConnector : SourceConnector
         },
     ];
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         new(ConfigChecks.ProblemsOf(Chain, () => ReadTlsOptions(config)));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -79,7 +85,8 @@ public sealed class SyslogSourceConnector : SourceConnector
     }
 
     /// <summary>A single task, because only one listener can bind the port.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation)
     {
         var settings = _settings.ToDictionary();
         settings.TryAdd("key.converter", "org.apache.kafka.connect.storage.StringConverter");
@@ -88,7 +95,8 @@ public sealed class SyslogSourceConnector : SourceConnector
 
     public override SourceTask CreateTask() => new SyslogSourceTask();
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (offset is not null)
         {
@@ -130,7 +138,8 @@ public sealed class SyslogSourceConnector : SourceConnector
             X509Certificate2Collection issuers = [];
             issuers.ImportFromPem(chainPem);
 
-            // Load the key again from PKCS #12, because TLS on Windows does not accept a key that exists only in memory.
+            // Load the key again from PKCS #12, because TLS on Windows does not accept a key that exists only in
+            // memory.
             var certificate = X509CertificateLoader.LoadPkcs12(fromPem.Export(X509ContentType.Pkcs12), null);
             return new SslServerAuthenticationOptions
             {

@@ -4,7 +4,9 @@ using Milena.Platform;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>Converts each message to a record. A message that cannot be parsed also becomes a record, with its raw text.</summary>
+/// <summary>
+/// Converts each message to a record. A message that cannot be parsed also becomes a record, with its raw text.
+/// </summary>
 internal sealed class SyslogSourceTask : SourceTask
 {
     private const int MaxRecords = 2000;
@@ -25,7 +27,9 @@ internal sealed class SyslogSourceTask : SourceTask
         _partition = new Dictionary<string, object?> { ["listener"] = $"{protocol}:{port}" };
         _topic = SyslogSourceConnector.GetTopic(config);
         var zoneId = config.Find(SyslogSourceConnector.Zone);
-        var zone = zoneId is null ? TimeZoneInfo.Local : TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zoneId));
+        var zone = zoneId is null
+            ? TimeZoneInfo.Local
+            : TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zoneId));
         _parser = new SyslogParser(zone);
         var address = new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port);
         var tls = SyslogSourceConnector.ReadTlsOptions(config);
@@ -59,7 +63,8 @@ internal sealed class SyslogSourceTask : SourceTask
     {
         var message = _parser.Parse(received.Bytes, received.Time);
         return new SourceRecord(
-            _partition, NoOffset, _topic, SyslogMessage.Schema, message.ToStruct(received.From, received.Time), Schema.String,
+            _partition, NoOffset, _topic, SyslogMessage.Schema, message.ToStruct(received.From, received.Time),
+            Schema.String,
             message.Host ?? received.From, Timestamp: received.Time);
     }
 }

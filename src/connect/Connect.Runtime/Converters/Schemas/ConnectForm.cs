@@ -6,7 +6,9 @@ using Milena.Schemas;
 namespace Milena.Connect.Runtime;
 
 /// <summary>Tells a codec how to create and inspect values of Connect's data model. Each codec has its own.</summary>
-/// <remarks>Call <see cref="SchemaOf"/> with the codec's type before reading. After that the form is safe for several threads.</remarks>
+/// <remarks>
+/// Call <see cref="SchemaOf"/> with the codec's type before reading. After that the form is safe for several threads.
+/// </remarks>
 internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 {
     public static readonly TypeRules Connect = new("Connect", MaxDepth: 500) { IsConnect = true };
@@ -99,7 +101,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
             DataKind.Date when number == (int)number => LogicalValues.ToLogical(LogicalTypes.DateSchema, (int)number),
             DataKind.Time when number == (int)number => LogicalValues.ToLogical(LogicalTypes.TimeSchema, (int)number),
             DataKind.Timestamp => LogicalValues.ToLogical(LogicalTypes.TimestampSchema, number),
-            _ => throw new FormatException($"{number} is no value of the type {type.Kind.ToString().ToLowerInvariant()}."),
+            _ => throw new FormatException(
+                $"{number} is no value of the type {type.Kind.ToString().ToLowerInvariant()}."),
         };
         return (value, ticks) switch
         {
@@ -119,7 +122,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         var row = (Struct)value;
         var targetField = type.Fields[position];
         var fields = row.Schema.Fields;
-        // Most structs are written with the schema that was made from their own, which spares a search by name for each field.
+        // Most structs are written with the schema that was made from their own, which spares a search by name for each
+        // field.
         var isAtSamePosition = position < fields.Count && fields[position].Name == targetField.Name;
         var index = isAtSamePosition ? position : row.Schema.IndexOf(targetField.Name);
         if (index < 0)
@@ -250,6 +254,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         return schema;
     }
 
-    /// <summary>A date or time that Connect holds as a number. It must not be written as it is into a schema with another unit.</summary>
+    /// <summary>
+    /// A date or time that Connect holds as a number. It must not be written as it is into a schema with another unit.
+    /// </summary>
     private sealed record FarTime(DataKind Kind, long Number);
 }

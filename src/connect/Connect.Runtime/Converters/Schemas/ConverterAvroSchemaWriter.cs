@@ -7,7 +7,9 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes the schema that <see cref="AvroConverter"/> registers. It keeps defaults, unions and enums.</summary>
+/// <summary>
+/// Writes the schema that <see cref="AvroConverter"/> registers. It keeps defaults, unions and enums.
+/// </summary>
 internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaData) : AvroSchemaWriter
 {
     protected override string? NameOf(Schema schema)
@@ -67,7 +69,8 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
         json.WriteString("type", "enum");
         json.WriteString("name", name);
         json.WriteStartArray("symbols");
-        foreach (var (_, symbol) in schema.Parameters.Where(parameter => parameter.Key.StartsWith($"{AvroNames.Enum}.", StringComparison.Ordinal)))
+        foreach (var (_, symbol) in schema.Parameters.Where(
+            parameter => parameter.Key.StartsWith($"{AvroNames.Enum}.", StringComparison.Ordinal)))
         {
             json.WriteStringValue(symbol);
         }
@@ -93,7 +96,9 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
         }
     }
 
-    /// <summary>Keeps Confluent's order of properties: registries treat a schema with another order as a different schema.</summary>
+    /// <summary>
+    /// Keeps Confluent's order of properties: registries treat a schema with another order as a different schema.
+    /// </summary>
     protected override void WriteProperties(Utf8JsonWriter json, Schema schema)
     {
         var isDecimal = schema.Name == LogicalTypes.Decimal && TryWriteScaleAndPrecision(json, schema);
@@ -132,8 +137,8 @@ internal sealed class ConverterAvroSchemaWriter(bool isEnhanced, bool hasMetaDat
         json.WriteUnlessNull(AvroNames.ConnectDoc, schema.Doc);
         WriteVersionAndParameters(json, schema);
 
-        // Write no default into a named type: all fields of that type share its definition, and Confluent's converter would read null as this
-        // default in the other fields.
+        // Write no default into a named type: all fields of that type share its definition, and Confluent's converter
+        // would read null as this default in the other fields.
         if (schema.Default is not null && schema.Type != SchemaType.Struct && !IsEnum(schema))
         {
             json.WritePropertyName(AvroNames.ConnectDefault);

@@ -4,7 +4,9 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes one of Connect's schemas as a JSON Schema, with the keywords that Confluent's converter gives it.</summary>
+/// <summary>
+/// Writes one of Connect's schemas as a JSON Schema, with the keywords that Confluent's converter gives it.
+/// </summary>
 internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
 {
     public string Write(Schema schema) => JsonWriting.ToText(json => Write(json, schema, null));
@@ -77,7 +79,8 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
             case SchemaType.Array:
                 json.WriteString("type", "array");
                 json.WritePropertyName("items");
-                var itemSchema = schema.ValueSchema ?? throw new DataException("An array's schema does not say of what.");
+                var itemSchema = schema.ValueSchema
+                    ?? throw new DataException("An array's schema does not say of what.");
                 Write(json, itemSchema, null);
                 break;
             case SchemaType.Map:
@@ -133,7 +136,8 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
         json.WriteUnlessNull("title", schema.Name);
         json.WriteUnlessNull(JsonSchemaNames.Version, schema.Version);
         json.WriteUnlessNull("description", schema.Doc);
-        var parameters = schema.Parameters.Where(parameter => !parameter.Key.StartsWith(JsonSchemaNames.Enum, StringComparison.Ordinal)).ToList();
+        var parameters = schema.Parameters.Where(
+            parameter => !parameter.Key.StartsWith(JsonSchemaNames.Enum, StringComparison.Ordinal)).ToList();
         json.WriteUnlessEmpty(JsonSchemaNames.Parameters, parameters);
         if (schema.Default is not null)
         {

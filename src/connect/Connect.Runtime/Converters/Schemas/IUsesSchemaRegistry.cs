@@ -3,7 +3,8 @@ using Milena.Schemas;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// A converter that uses a schema registry. Plug-ins have no constructor arguments, so the worker sets the registry before it starts them.
+/// A converter that uses a schema registry. Plug-ins have no constructor arguments, so the worker sets the registry
+/// before it starts them.
 /// </summary>
 internal interface IUsesSchemaRegistry
 {

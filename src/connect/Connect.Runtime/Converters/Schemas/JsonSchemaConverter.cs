@@ -8,17 +8,24 @@ namespace Milena.Connect.Runtime;
 /// <summary>JSON, with its schema in a registry.</summary>
 [Plugin("io.confluent.connect.json.JsonSchemaConverter")]
 public sealed class JsonSchemaConverter() : SchemaConverter(
-    new ConfigKey(DecimalFormat, ConfigType.String, "Whether decimal numbers are written as BASE64 or as NUMERIC. Both are read.")
+    new ConfigKey(
+        DecimalFormat, ConfigType.String, "Whether decimal numbers are written as BASE64 or as NUMERIC. Both are read.")
     {
         Default = "BASE64",
         Importance = ConfigImportance.Low,
         AllowedValues = ["BASE64", "NUMERIC"]
     },
-    new ConfigKey(OptionalUnlessRequired, ConfigType.Boolean, "Whether properties that the schema does not require may be missing.")
+    new ConfigKey(
+        OptionalUnlessRequired,
+        ConfigType.Boolean,
+        "Whether properties that the schema does not require may be missing.")
     {
         Default = "false"
     },
-    new ConfigKey(FailInvalid, ConfigType.Boolean, "Whether written data is held against the registered schema.") { Default = "false" })
+    new ConfigKey(FailInvalid, ConfigType.Boolean, "Whether written data is held against the registered schema.")
+    {
+        Default = "false",
+    })
 {
     private const string DecimalFormat = "decimal.format";
     private const string OptionalUnlessRequired = "use.optional.for.nonrequired";
@@ -81,7 +88,10 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
         });
     }
 
-    /// <returns>Null for a default that none of several alternatives can hold. JSON Schema allows that, and the data may still be read.</returns>
+    /// <returns>
+    /// Null for a default that none of several alternatives can hold. JSON Schema allows that, and the data may still
+    /// be read.
+    /// </returns>
     private object? ReadDefault(Schema schema, JsonElement json)
     {
         try

@@ -6,8 +6,14 @@ namespace Milena.Connect.Runtime;
 /// <summary>Protobuf messages, with the schema in a registry.</summary>
 [Plugin("io.confluent.connect.protobuf.ProtobufConverter")]
 public sealed class ProtobufConverter() : SchemaConverter(
-    new ConfigKey(Enhanced, ConfigType.Boolean, "Whether structs are called by the full names of their messages.") { Default = "false" },
-    new ConfigKey(Optionals, ConfigType.Boolean, "Whether optional fields are written as such, so that null does not become 0 or an empty text.")
+    new ConfigKey(Enhanced, ConfigType.Boolean, "Whether structs are called by the full names of their messages.")
+    {
+        Default = "false",
+    },
+    new ConfigKey(
+        Optionals,
+        ConfigType.Boolean,
+        "Whether optional fields are written as such, so that null does not become 0 or an empty text.")
     {
         Default = "false"
     },
@@ -54,7 +60,8 @@ public sealed class ProtobufConverter() : SchemaConverter(
 
     private protected override string Define(Schema schema) => new ProtobufDefinition(_optionals).Write(schema);
 
-    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target) => CreateWriter(schema, target, Rules);
+    private protected override WriteData CreateWriter(Schema schema, ParsedSchema target) =>
+        CreateWriter(schema, target, Rules);
 
     private protected override DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes) =>
         CreateReader(writer, messageIndexes, Rules);

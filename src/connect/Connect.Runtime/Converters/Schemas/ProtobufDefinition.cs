@@ -5,7 +5,9 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Writes one of Connect's schemas as a Protobuf file, with the options that Confluent's converter gives it.</summary>
+/// <summary>
+/// Writes one of Connect's schemas as a Protobuf file, with the options that Confluent's converter gives it.
+/// </summary>
 internal sealed class ProtobufDefinition(ProtoOptionals optionals)
 {
     private readonly SortedSet<string> _imports = new(StringComparer.Ordinal);
@@ -81,7 +83,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         }
     }
 
-    private static bool IsUnion(Schema schema) => schema.Name?.StartsWith(ProtoNames.Union, StringComparison.Ordinal) == true;
+    private static bool IsUnion(Schema schema) =>
+        schema.Name?.StartsWith(ProtoNames.Union, StringComparison.Ordinal) == true;
 
     /// <summary>Schemas that come from Protobuf know the numbers of their fields.</summary>
     private static int? FindFieldNumber(Schema schema)
@@ -119,7 +122,9 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             _imports.Add("confluent/meta.proto");
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"{type} {field.Name} = {number}{ProtoNames.FormatParameters(parameters)};\n");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{type} {field.Name} = {number}{ProtoNames.FormatParameters(parameters)};\n");
     }
 
     private string FormatMapType(Field field, List<(string, string)> parameters)
@@ -133,7 +138,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         var keyType = ResolveTypeName(field.Name, key with { IsOptional = false }, []);
         var valueType = ResolveTypeName(field.Name, ToElementSchema(field.Name, field.Schema.ValueSchema!), parameters);
 
-        // Only the digits of decimals are needed for the values. Other parameters would change the schemas that topics have.
+        // Only the digits of decimals are needed for the values. Other parameters would change the schemas that topics
+        // have.
         parameters.RemoveAll(parameter => parameter is not ((ProtoNames.Scale, not "0") or (ProtoNames.Precision, _)));
         return $"map<{keyType}, {valueType}>";
     }
@@ -146,7 +152,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     {
         if (schema.Type is SchemaType.Array or SchemaType.Map)
         {
-            throw new DataException($"The field '{field}' holds lists or maps within others, which Protobuf does not have.");
+            throw new DataException(
+                $"The field '{field}' holds lists or maps within others, which Protobuf does not have.");
         }
 
         return schema with { IsOptional = false };
@@ -183,7 +190,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         return schema.Type switch
         {
             SchemaType.Struct => DefineMessage(field, schema),
-            SchemaType.String when schema.Parameters.TryGetValue(ProtoNames.Enum, out var name) => DefineEnum(name, schema),
+            SchemaType.String when schema.Parameters.TryGetValue(ProtoNames.Enum, out var name) =>
+                DefineEnum(name, schema),
             SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 => ResolveScalar("int32", "Int32Value"),
             SchemaType.Int64 => ResolveScalar("int64", "Int64Value"),
             SchemaType.Float32 => ResolveScalar("float", "FloatValue"),
@@ -193,7 +201,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
             _ => ResolveScalar("bytes", "BytesValue"),
         };
 
-        string ResolveScalar(string type, string wrapper) => isWrapped ? ImportType("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}") : type;
+        string ResolveScalar(string type, string wrapper) =>
+            isWrapped ? ImportType("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}") : type;
 
         string ImportType(string file, string type)
         {

@@ -68,7 +68,10 @@ internal sealed class RegistrySettings
         {
             Default = "", Importance = ConfigImportance.High
         },
-        new(AutoRegisterName, ConfigType.Boolean, "Whether schemas that the registry does not have are registered.") { Default = "true" },
+        new(AutoRegisterName, ConfigType.Boolean, "Whether schemas that the registry does not have are registered.")
+        {
+            Default = "true",
+        },
         new(UseLatestName, ConfigType.Boolean, "Whether data is written with the newest schema of its subject.")
         {
             Default = "false", Importance = ConfigImportance.Low
@@ -80,11 +83,16 @@ internal sealed class RegistrySettings
         {
             Default = "URL", AllowedValues = ["URL", "USER_INFO"]
         },
-        new(User, ConfigType.Password, "The user and the password for the registry, as user:password.") { Default = "" },
+        new(User, ConfigType.Password, "The user and the password for the registry, as user:password.")
+        {
+            Default = "",
+        },
         new(Token, ConfigType.Password, "The token that the registry is sent.") { Default = "" },
         new(CacheName, ConfigType.Int, "How many schemas are remembered.")
         {
-            Default = "1000", Importance = ConfigImportance.Low, FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null
+            Default = "1000",
+            Importance = ConfigImportance.Low,
+            FindProblem = value => (int)value < 1 ? "Write a number of at least 1" : null
         },
     ];
 
@@ -94,7 +102,8 @@ internal sealed class RegistrySettings
     {
         TopicNameStrategy when _isKey => $"{topic}-key",
         TopicNameStrategy => $"{topic}-value",
-        _ when name is null => throw new DataException($"The subject of a schema without a name cannot be found by {_strategy}."),
+        _ when name is null =>
+            throw new DataException($"The subject of a schema without a name cannot be found by {_strategy}."),
         RecordNameStrategy => name,
         _ => $"{topic}-{name}",
     };

@@ -17,7 +17,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     private string _schemaIdHeader = "";
     private string _recordPart = "";
 
-    private protected SchemaConverter(params IReadOnlyList<ConfigKey> keys) => Config = [.. RegistrySettings.Keys, .. keys];
+    private protected SchemaConverter(params IReadOnlyList<ConfigKey> keys) =>
+        Config = [.. RegistrySettings.Keys, .. keys];
 
     public override ConfigDefinition Config { get; }
 
@@ -34,7 +35,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     {
         _settings = new RegistrySettings(config, isKey);
         _registry = _settings.OwnClient ?? _workersRegistry
-            ?? throw new ConfigException("schema.registry.url is missing, and the worker has no schema registry of its own.");
+            ?? throw new ConfigException(
+                "schema.registry.url is missing, and the worker has no schema registry of its own.");
         _targets = new(_settings.CacheSize);
         _readers = new(_settings.CacheSize);
         _recordPart = isKey ? "key" : "value";
@@ -50,7 +52,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         }
 
         var schema = data.Schema ?? PlainSchemas.Find(data.Value)
-            ?? throw new DataException($"{Name} cannot write a {data.Value.GetType().Name} that has no schema. Its source has to give one.");
+            ?? throw new DataException(
+                $"{Name} cannot write a {data.Value.GetType().Name} that has no schema. Its source has to give one.");
         try
         {
             var target = await FindTargetAsync(topic, schema, cancellation);
@@ -76,7 +79,10 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     }
 
     public sealed override async ValueTask<SchemaAndValue> ReadAsync(
-        string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers, byte[]? bytes, CancellationToken cancellation)
+        string topic,
+        IReadOnlyList<KeyValuePair<string, byte[]?>> headers,
+        byte[]? bytes,
+        CancellationToken cancellation)
     {
         if (bytes is null)
         {
@@ -91,7 +97,10 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             if (slot.Value is not { } reader)
             {
                 var registered = EnsureFormat(await GetWriterSchemaAsync(frame, cancellation));
-                reader = CreateReader(registered.Schema, frame.MessageIndexes) with { Rules = DataRules.Of(registered, RuleMode.Read) };
+                reader = CreateReader(registered.Schema, frame.MessageIndexes) with
+                {
+                    Rules = DataRules.Of(registered, RuleMode.Read),
+                };
                 slot.Value = reader;
             }
 
@@ -119,7 +128,9 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <exception cref="DataException">The format cannot hold it.</exception>
     private protected abstract string Define(Schema schema);
 
-    /// <param name="target">The schema to write with: the value's own definition, or the newest version of its subject.</param>
+    /// <param name="target">
+    /// The schema to write with: the value's own definition, or the newest version of its subject.
+    /// </param>
     private protected abstract WriteData CreateWriter(Schema schema, ParsedSchema target);
 
     /// <exception cref="DataException">The schema has what Connect's types cannot hold.</exception>
@@ -131,7 +142,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         return (value, destination) => codec.Write(ConnectForm.WrapFarTimes(schema, value), destination);
     }
 
-    private protected static DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes, TypeRules rules)
+    private protected static DataReader CreateReader(
+        ParsedSchema writer, IReadOnlyList<int> messageIndexes, TypeRules rules)
     {
         var form = new ConnectForm(rules);
         var codec = ValueCodec.Create(writer, messageIndexes, form);
@@ -145,10 +157,12 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
             new RetriableException($"{subject} has to wait for the schema registry: {e.Message}", e),
 
         // Encryption keys and the text of a rule are the same for all records.
-        RuleException { Rule: { Encrypts: true } or { Problem: not null } } => new ConnectException($"{subject} cannot be converted: {e.Message}", e),
+        RuleException { Rule: { Encrypts: true } or { Problem: not null } } =>
+            new ConnectException($"{subject} cannot be converted: {e.Message}", e),
 
         // The record's schema is unknown, incompatible or invalid.
-        RegistryException { ErrorCode: 40403 or 409 or 40901 or 42201 } or InvalidSchemaException or FormatException or OverflowException =>
+        RegistryException { ErrorCode: 40403 or 409 or 40901 or 42201 } or InvalidSchemaException or FormatException
+            or OverflowException =>
             new DataException($"{subject} cannot be converted: {e.Message}", e),
         RegistryException => new ConnectException($"The schema registry refuses the converter: {e.Message}", e),
         _ => null,
@@ -176,7 +190,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
 
         if (!SchemaFrame.TryRead(bytes, Format, out var frame, out payloadStart))
         {
-            throw new DataException($"{Name} cannot read a record of the topic {topic}: it does not begin with the id of a schema.");
+            throw new DataException(
+                $"{Name} cannot read a record of the topic {topic}: it does not begin with the id of a schema.");
         }
 
         return frame!;
@@ -246,7 +261,9 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         return _registry.FindAsync(subject, definition!, _settings.Normalize, cancellation);
     }
 
-    /// <summary>Users never see the derived text, so an error about a field's name is given in the terms of their schema.</summary>
+    /// <summary>
+    /// Users never see the derived text, so an error about a field's name is given in the terms of their schema.
+    /// </summary>
     private ParsedSchema ParseDefinition(SchemaDefinition definition, Schema schema)
     {
         try
@@ -302,7 +319,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     {
         if (registered.Schema.Format != Format)
         {
-            throw new DataException($"The schema {registered.Id} is one of {registered.Schema.Format}, and {Name} needs one of {Format}.");
+            throw new DataException(
+                $"The schema {registered.Id} is one of {registered.Schema.Format}, and {Name} needs one of {Format}.");
         }
 
         return registered;
@@ -311,7 +329,10 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// <summary>How values with one schema are written to one topic.</summary>
     private sealed record Target(string Subject, int Id, byte[] Frame, WriteData Write, DataRules? Rules);
 
-    /// <summary>Filled by the first record that needs it. When several come at once, each asks the registry, and gets the same response.</summary>
+    /// <summary>
+    /// Filled by the first record that needs it. When several come at once, each asks the registry, and gets the same
+    /// response.
+    /// </summary>
     private sealed class Slot<T>
         where T : class
     {

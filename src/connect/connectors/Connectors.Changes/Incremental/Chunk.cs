@@ -32,7 +32,9 @@ internal sealed class Chunk
 
     public string?[] LastKey { get; }
 
-    /// <summary>Whether a change could not be applied, because the table was altered. The rows must be read again.</summary>
+    /// <summary>
+    /// Whether a change could not be applied, because the table was altered. The rows must be read again.
+    /// </summary>
     public bool IsStale { get; private set; }
 
     public IEnumerable<SnapshotRow> Rows => _rows.OfType<string?[]>().Select(values => new SnapshotRow(_table, values));
@@ -72,7 +74,9 @@ internal sealed class Chunk
         }
     }
 
-    /// <summary>A change that lacks large values does not replace the row: only the row can bring them into the topic.</summary>
+    /// <summary>
+    /// A change that lacks large values does not replace the row: only the row can bring them into the topic.
+    /// </summary>
     /// <returns>Null if the change has all values.</returns>
     private string?[]? MergeIncompleteChange(CapturedTable table, string?[] change, string?[] row)
     {
@@ -87,10 +91,14 @@ internal sealed class Chunk
             return null;
         }
 
-        return [.. change.Zip(row, (newValue, oldValue) => CapturedTable.IsUnavailable(newValue) ? oldValue : newValue)];
+        return
+        [
+            .. change.Zip(row, (newValue, oldValue) => CapturedTable.IsUnavailable(newValue) ? oldValue : newValue),
+        ];
     }
 
-    private int FindRowIndex(CapturedTable table, string?[]? values) => values is null ? -1 : _indexesByKey.GetValueOrDefault(FormatRowKey(table, values), -1);
+    private int FindRowIndex(CapturedTable table, string?[]? values) =>
+        values is null ? -1 : _indexesByKey.GetValueOrDefault(FormatRowKey(table, values), -1);
 
     private static string FormatRowKey(CapturedTable table, string?[] values) =>
         string.Concat(table.KeyValuesOf(values).Select(value => $"{value?.Length}:{value}"));

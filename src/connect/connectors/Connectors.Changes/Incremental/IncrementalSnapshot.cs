@@ -4,12 +4,13 @@ namespace Milena.Connectors.Changes;
 
 /// <summary>Reads the rows of tables that are captured later than the others, in chunks between the changes.</summary>
 /// <remarks>
-/// A chunk is read between two transactions, at its low watermark. It waits until the changes have reached its high watermark, the end of the log
-/// after the read, and those of its rows that no change has replaced follow there. It lives as long as one stream, which calls
-/// its methods one at a time.
+/// A chunk is read between two transactions, at its low watermark. It waits until the changes have reached its high
+/// watermark, the end of the log after the read, and those of its rows that no change has replaced follow there. It
+/// lives as long as one stream, which calls its methods one at a time.
 /// </remarks>
 internal sealed class IncrementalSnapshot(
-    ChangeSettings settings, Envelope envelope, IPluginContext context, SnapshotProgress progress, IChunkSource source) : IAsyncDisposable
+    ChangeSettings settings, Envelope envelope, IPluginContext context, SnapshotProgress progress, IChunkSource source)
+    : IAsyncDisposable
 {
     /// <summary>The value of <c>source.snapshot</c>.</summary>
     public const string Mark = "incremental";
@@ -33,11 +34,15 @@ internal sealed class IncrementalSnapshot(
     private Window? _window;
     private int _chunkRows = settings.ChunkRows;
 
-    /// <summary>The highest key of a table when its reading began, if any. Later rows come as changes, so a growing table has an end.</summary>
+    /// <summary>
+    /// The highest key of a table when its reading began, if any. Later rows come as changes, so a growing table has an
+    /// end.
+    /// </summary>
     private (ListedTable Table, string?[] Key)? _end;
 
     /// <summary>Whether <see cref="ContinueAsync"/> has something to do.</summary>
-    public bool IsDue => settings.HasIncrementalSnapshots && (_window is null ? IsListingDue || IsReadDue : _window.IsClosed());
+    public bool IsDue =>
+        settings.HasIncrementalSnapshots && (_window is null ? IsListingDue || IsReadDue : _window.IsClosed());
 
     /// <summary>How long a stream that has no changes may wait before it looks at <see cref="IsDue"/> again.</summary>
     public TimeSpan Tick => _pending.Count > 0 || _listing is not null ? BusyTick : IdleTick;
@@ -47,11 +52,16 @@ internal sealed class IncrementalSnapshot(
     private bool IsReadDue => _pending.Count > 0 && Environment.TickCount64 >= _nextRead;
 
     /// <summary>Takes note of a change that is delivered. Without both rows, the table was emptied.</summary>
-    /// <param name="before">The old row, or at least its key; null for an insert, and for an update that keeps the key.</param>
+    /// <param name="before">
+    /// The old row, or at least its key; null for an insert, and for an update that keeps the key.
+    /// </param>
     /// <param name="after">Null for a delete.</param>
-    public void Apply(CapturedTable table, string?[]? before, string?[]? after) => _window?.Chunk?.Apply(table, before, after);
+    public void Apply(CapturedTable table, string?[]? before, string?[]? after) =>
+        _window?.Chunk?.Apply(table, before, after);
 
-    /// <summary>Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.</summary>
+    /// <summary>
+    /// Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.
+    /// </summary>
     /// <exception cref="RetriableException">The tables cannot be listed.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
@@ -80,7 +90,9 @@ internal sealed class IncrementalSnapshot(
     }
 
     /// <summary>Does what is due. Call it between transactions.</summary>
-    /// <param name="offset">The position of the changes. No later one may be stored until the sequence has ended.</param>
+    /// <param name="offset">
+    /// The position of the changes. No later one may be stored until the sequence has ended.
+    /// </param>
     public async IAsyncEnumerable<SourceRecord> ContinueAsync(
         IReadOnlyDictionary<string, object?> offset, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -92,7 +104,8 @@ internal sealed class IncrementalSnapshot(
             {
                 var (table, values, _) = rows.Current;
                 reportedProgress = progress.Current;
-                yield return envelope.Change(table, "r", table.KeyOf(values), null, table.RowOf(values), source.SourceOf(table), offset);
+                yield return envelope.Change(
+                    table, "r", table.KeyOf(values), null, table.RowOf(values), source.SourceOf(table), offset);
             }
 
             if (progress.Current != reportedProgress)
@@ -109,7 +122,8 @@ internal sealed class IncrementalSnapshot(
         _ending.Dispose();
     }
 
-    private async IAsyncEnumerable<SnapshotRow> RunNextStepAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> RunNextStepAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         if (_window is { } window)
         {
@@ -129,7 +143,9 @@ internal sealed class IncrementalSnapshot(
         }
         else if (_pending[0] is { KeyOrder: null } table)
         {
-            context.ReportStatus(Subject, $"Reads the rows of {table} in one piece, because it has no key to page by. Changes wait until then.");
+            context.ReportStatus(
+                Subject,
+                $"Reads the rows of {table} in one piece, because it has no key to page by. Changes wait until then.");
             await foreach (var row in source.ReadAsync(new ChunkQuery(table, MaxRows: null), cancellation))
             {
                 yield return row;
@@ -143,7 +159,10 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    /// <summary>Starts a listing, or takes its result. Changes wait only for the very first one, which decides what counts as read.</summary>
+    /// <summary>
+    /// Starts a listing, or takes its result. Changes wait only for the very first one, which decides what counts as
+    /// read.
+    /// </summary>
     private async Task RefreshTableListAsync(CancellationToken cancellation)
     {
         var listing = _listing ??= source.ListAsync(_ending.Token);
@@ -199,7 +218,8 @@ internal sealed class IncrementalSnapshot(
         string?[] end = [];
         if (table.KeyOrder is not null)
         {
-            var highest = await source.ReadAsync(new ChunkQuery(table, MaxRows: 1, IsDescending: true), cancellation).ToListAsync(cancellation);
+            var highest = await source.ReadAsync(new ChunkQuery(table, MaxRows: 1, IsDescending: true), cancellation)
+                .ToListAsync(cancellation);
             if (highest is not [var last])
             {
                 CompleteTable(table);
@@ -209,7 +229,8 @@ internal sealed class IncrementalSnapshot(
             end = last.Table.KeyValuesOf(last.Values);
         }
 
-        // Let the changes catch up first. Those from before a rewrite, or of an earlier table with this name, must not replace rows.
+        // Let the changes catch up first. Those from before a rewrite, or of an earlier table with this name, must not
+        // replace rows.
         _window = new Window(table, null, await source.FindHighWatermarkAsync(cancellation));
         _end = (table, end);
         ReportCurrentTable(table);
@@ -219,7 +240,8 @@ internal sealed class IncrementalSnapshot(
     {
         var rows = new List<SnapshotRow>();
         var length = 0L;
-        await foreach (var row in source.ReadAsync(new(table, _chunkRows, progress.FindLastKey(table), _end!.Value.Key), cancellation))
+        await foreach (var row in source.ReadAsync(
+            new(table, _chunkRows, progress.FindLastKey(table), _end!.Value.Key), cancellation))
         {
             rows.Add(row);
             length += row.Values.Sum(value => (long)(value?.Length ?? 0));
@@ -294,7 +316,8 @@ internal sealed class IncrementalSnapshot(
     }
 
     private void ReportCurrentTable(ListedTable table) =>
-        context.ReportStatus(Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
+        context.ReportStatus(
+            Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
 
     private void ReportDelay(string sentence, SnapshotDelayedException delay)
     {

@@ -1,6 +1,9 @@
 namespace Milena.Connectors.Changes;
 
-/// <summary>An incremental snapshot cannot continue now. Streaming continues, the status shows the reason, and the snapshot retries.</summary>
+/// <summary>
+/// An incremental snapshot cannot continue now. Streaming continues, the status shows the reason, and the snapshot
+/// retries.
+/// </summary>
 /// <param name="reason">The end of a sentence, without a full stop.</param>
 internal sealed class SnapshotDelayedException(string reason, Exception? inner = null) : Exception(reason, inner)
 {

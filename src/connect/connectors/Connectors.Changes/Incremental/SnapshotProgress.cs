@@ -5,10 +5,13 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>Which tables have their rows in the topics, and how far the next one was read. It is a part of every offset.</summary>
+/// <summary>
+/// Which tables have their rows in the topics, and how far the next one was read. It is a part of every offset.
+/// </summary>
 /// <remarks>
-/// Tables are stored as short hashes, because an offset is written every second and a database may have thousands. Offsets of Debezium and of
-/// earlier versions name no tables: all that are captured at the first listing then count as read.
+/// Tables are stored as short hashes, because an offset is written every second and a database may have thousands.
+/// Offsets of Debezium and of earlier versions name no tables: all that are captured at the first listing then count as
+/// read.
 /// </remarks>
 internal sealed class SnapshotProgress
 {
@@ -80,7 +83,9 @@ internal sealed class SnapshotProgress
             new($"The offset's {TablesKey} or {ChunkAfterKey} is not valid. Without {TablesKey}, all captured tables count as read.", cause);
     }
 
-    /// <summary>Notes the tables of a snapshot that begins. They count as read, because an interrupted snapshot starts again.</summary>
+    /// <summary>
+    /// Notes the tables of a snapshot that begins. They count as read, because an interrupted snapshot starts again.
+    /// </summary>
     public void Reset(IEnumerable<ListedTable> tables)
     {
         if (_settings.HasIncrementalSnapshots)
@@ -97,7 +102,9 @@ internal sealed class SnapshotProgress
         Current = Current! with { Tables = JoinTables() };
     }
 
-    /// <summary>Leaves a table that counts as read, or was read in part, to an incremental snapshot from its start.</summary>
+    /// <summary>
+    /// Leaves a table that counts as read, or was read in part, to an incremental snapshot from its start.
+    /// </summary>
     public void Forget(ListedTable table)
     {
         if (FindLastKey(table) is not null)
@@ -111,7 +118,10 @@ internal sealed class SnapshotProgress
         }
     }
 
-    /// <summary>Takes the tables that are captured now. Others are forgotten: they miss changes, and are read again if they come back.</summary>
+    /// <summary>
+    /// Takes the tables that are captured now. Others are forgotten: they miss changes, and are read again if they come
+    /// back.
+    /// </summary>
     /// <returns>The tables to read, an interrupted one first.</returns>
     public List<ListedTable> Update(IReadOnlyList<ListedTable> listed)
     {
@@ -121,7 +131,8 @@ internal sealed class SnapshotProgress
         }
 
         var isSameScope = Current!.Scope == _scope;
-        var byState = listed.Where(HasRows).ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
+        var byState = listed.Where(HasRows)
+            .ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
         _readTableVersions = byState[true].ToDictionary(HashTable, HashVersion);
         var pending = byState[false].OrderBy(table => FindLastKey(table) is null).ToList();
         var scope = isSameScope || pending.Count == 0 ? _scope : null;
@@ -140,8 +151,11 @@ internal sealed class SnapshotProgress
         return pending;
     }
 
-    /// <summary>Whether a table has got another file since the last <see cref="Update"/>, and still counts as read.</summary>
-    public bool HasNewFile(ListedTable table) => IsRead(table) && _readTableVersions[HashTable(table)][..PartLength] != HashVersion(table)[..PartLength];
+    /// <summary>
+    /// Whether a table has got another file since the last <see cref="Update"/>, and still counts as read.
+    /// </summary>
+    public bool HasNewFile(ListedTable table) =>
+        IsRead(table) && _readTableVersions[HashTable(table)][..PartLength] != HashVersion(table)[..PartLength];
 
     /// <returns>The key up to which a table was read; null at its start.</returns>
     public string?[]? FindLastKey(ListedTable table) =>
@@ -158,7 +172,9 @@ internal sealed class SnapshotProgress
 
     private bool HasRows(ListedTable table) => _settings.HasRows(table.Schema, table.Name);
 
-    /// <remarks>A table without a key is not read again after a rewrite, because its rows would not replace the old ones.</remarks>
+    /// <remarks>
+    /// A table without a key is not read again after a rewrite, because its rows would not replace the old ones.
+    /// </remarks>
     private bool IsRead(ListedTable table)
     {
         var version = HashVersion(table);
@@ -172,19 +188,25 @@ internal sealed class SnapshotProgress
             || readVersion[PartLength..] == version[PartLength..];
     }
 
-    private string JoinTables() => string.Concat(_readTableVersions.Select(entry => entry.Key + entry.Value).Order(StringComparer.Ordinal));
+    private string JoinTables() =>
+        string.Concat(_readTableVersions.Select(entry => entry.Key + entry.Value).Order(StringComparer.Ordinal));
 
-    private static string HashVersion(ListedTable table) => HashText(table.Version.Storage)[..PartLength] + HashText(table.Version.Columns)[..PartLength];
+    private static string HashVersion(ListedTable table) =>
+        HashText(table.Version.Storage)[..PartLength] + HashText(table.Version.Columns)[..PartLength];
 
     private static string?[]? ParseKey(string json) => JsonSerializer.Deserialize<string?[]>(json);
 
     private static string HashTable(ListedTable table) => HashText($"{table.Schema}\0{table.Name}\0{table.Id}");
 
-    private static string HashChunkTable(ListedTable table) => HashText($"{HashTable(table)}\0{table.KeyOrder}\0{table.Version.Storage}");
+    private static string HashChunkTable(ListedTable table) =>
+        HashText($"{HashTable(table)}\0{table.KeyOrder}\0{table.Version.Storage}");
 
-    private static string HashText(string text) => Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, HashBytes));
+    private static string HashText(string text) =>
+        Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, HashBytes));
 
-    /// <param name="Scope">Stands for the lists under which <paramref name="Tables"/> was complete; null while tables of other lists wait.</param>
+    /// <param name="Scope">
+    /// Stands for the lists under which <paramref name="Tables"/> was complete; null while tables of other lists wait.
+    /// </param>
     /// <param name="ChunkAfter">The last key that was read of <paramref name="ChunkTable"/>, as a JSON array.</param>
     public sealed record Stored(string Tables, string? Scope, string? ChunkTable = null, string? ChunkAfter = null)
     {

@@ -5,7 +5,9 @@ namespace Milena.Connectors.Changes;
 /// <summary>Lets the reader of a log work while the server sends nothing.</summary>
 internal static class Ticks
 {
-    /// <summary>The events, and a null after each interval without one. An event is requested only after the last was handled.</summary>
+    /// <summary>
+    /// The events, and a null after each interval without one. An event is requested only after the last was handled.
+    /// </summary>
     public static async IAsyncEnumerable<T?> AddAsync<T>(
         IAsyncEnumerable<T> source, Func<TimeSpan> interval, [EnumeratorCancellation] CancellationToken cancellation)
         where T : class

@@ -27,17 +27,28 @@ internal sealed class Envelope(ChangeSettings settings)
         IsOptional = true,
         Default = "false",
         Parameters = new ReadOnlyDictionary<string, string>(
-            new Dictionary<string, string> { ["allowed"] = "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental" }),
+            new Dictionary<string, string>
+            {
+                ["allowed"] = "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental",
+            }),
     };
 
     private static readonly Schema HeartbeatKey =
-        Schema.OfStruct("io.debezium.connector.common.ServerNameKey", new Field("serverName", Schema.String)) with { Version = 1 };
+        Schema.OfStruct("io.debezium.connector.common.ServerNameKey", new Field("serverName", Schema.String)) with
+        {
+            Version = 1,
+        };
     private static readonly Schema Heartbeat =
-        Schema.OfStruct("io.debezium.connector.common.Heartbeat", new Field("ts_ms", Schema.Int64)) with { Version = 1 };
+        Schema.OfStruct("io.debezium.connector.common.Heartbeat", new Field("ts_ms", Schema.Int64)) with
+        {
+            Version = 1,
+        };
 
     private static readonly string Version = typeof(Envelope).Assembly.GetName().Version!.ToString(3);
 
-    /// <summary>The source partition. All records share this object, because the runtime compares it by reference first.</summary>
+    /// <summary>
+    /// The source partition. All records share this object, because the runtime compares it by reference first.
+    /// </summary>
     public IReadOnlyDictionary<string, object?> Partition { get; } = CreatePartition(settings);
 
     public static long NowUs => (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
@@ -47,11 +58,14 @@ internal sealed class Envelope(ChangeSettings settings)
     {
         if (!partition.ContainsKey(Server))
         {
-            throw new ConnectException($"The partition of an offset is {{\"{Server}\":\"PREFIX\"}}, with the prefix of the topics.");
+            throw new ConnectException(
+                $"The partition of an offset is {{\"{Server}\":\"PREFIX\"}}, with the prefix of the topics.");
         }
     }
 
-    /// <summary>The schema of the field <c>source</c>: the fields of every database, and then those of this one.</summary>
+    /// <summary>
+    /// The schema of the field <c>source</c>: the fields of every database, and then those of this one.
+    /// </summary>
     public static Schema SourceSchemaOf(string connector, params IEnumerable<Field> connectorFields) => Schema.OfStruct(
         $"io.debezium.connector.{connector}.Source",
         [
@@ -84,7 +98,13 @@ internal sealed class Envelope(ChangeSettings settings)
     /// <param name="operation">r for a row of a snapshot, c, u, d or t.</param>
     /// <param name="transaction">Its place in the transaction, where that is wanted.</param>
     public SourceRecord Change(
-        CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Struct source, IReadOnlyDictionary<string, object?> offset,
+        CapturedTable table,
+        string operation,
+        Struct? key,
+        Struct? before,
+        Struct? after,
+        Struct source,
+        IReadOnlyDictionary<string, object?> offset,
         Struct? transaction = null)
     {
         var now = NowUs;
@@ -110,18 +130,21 @@ internal sealed class Envelope(ChangeSettings settings)
         HeartbeatKey, new Struct(HeartbeatKey) { ["serverName"] = settings.Prefix });
 
     /// <summary>The field <c>source</c>, with the values that every database has. The caller adds its own.</summary>
-    /// <param name="snapshot">The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.</param>
-    public Struct SourceOf(Schema schema, string connector, string database, string snapshot, long timeUs) => new(schema)
-    {
-        ["version"] = Version,
-        ["connector"] = connector,
-        ["name"] = settings.Prefix,
-        ["ts_ms"] = timeUs / 1000,
-        ["snapshot"] = snapshot,
-        ["db"] = database,
-        ["ts_us"] = timeUs,
-        ["ts_ns"] = timeUs * 1000,
-    };
+    /// <param name="snapshot">
+    /// The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.
+    /// </param>
+    public Struct SourceOf(Schema schema, string connector, string database, string snapshot, long timeUs) =>
+        new(schema)
+        {
+            ["version"] = Version,
+            ["connector"] = connector,
+            ["name"] = settings.Prefix,
+            ["ts_ms"] = timeUs / 1000,
+            ["snapshot"] = snapshot,
+            ["db"] = database,
+            ["ts_us"] = timeUs,
+            ["ts_ns"] = timeUs * 1000,
+        };
 
     private static Dictionary<string, object?> CreatePartition(ChangeSettings settings)
     {

@@ -8,7 +8,10 @@ internal sealed record SnapshotRow(CapturedTable Table, string?[] Values, string
 {
     public bool IsLast => Mark == "last";
 
-    /// <summary>Marks the first and last rows of each table and of the snapshot. For that, each row is held back until the next one.</summary>
+    /// <summary>
+    /// Marks the first and last rows of each table and of the snapshot. For that, each row is held back until the next
+    /// one.
+    /// </summary>
     public static async IAsyncEnumerable<SnapshotRow> MarkAsync(
         IAsyncEnumerable<SnapshotRow> rows, [EnumeratorCancellation] CancellationToken cancellation)
     {

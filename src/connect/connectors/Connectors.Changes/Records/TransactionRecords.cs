@@ -1,11 +1,18 @@
 namespace Milena.Connectors.Changes;
 
-/// <summary>Makes the records of one transaction: its changes with their tombstones, and BEGIN and END where they are wanted.</summary>
-/// <remarks>Each method takes the offset from before the change. The caller gives the new offset to the last record of a change.</remarks>
+/// <summary>
+/// Makes the records of one transaction: its changes with their tombstones, and BEGIN and END where they are wanted.
+/// </summary>
+/// <remarks>
+/// Each method takes the offset from before the change. The caller gives the new offset to the last record of a change.
+/// </remarks>
 internal sealed class TransactionRecords(ChangeSettings settings, Envelope envelope, string id, long timeUs)
 {
     private static readonly Schema KeySchema =
-        Schema.OfStruct("io.debezium.connector.common.TransactionMetadataKey", new Field("id", Schema.String)) with { Version = 1 };
+        Schema.OfStruct("io.debezium.connector.common.TransactionMetadataKey", new Field("id", Schema.String)) with
+        {
+            Version = 1,
+        };
 
     private static readonly Schema Collection = Schema.OfStruct(
         "event.collection", new Field("data_collection", Schema.String), new Field("event_count", Schema.Int64)) with
@@ -26,14 +33,20 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     private readonly Dictionary<string, long> _counts = [];
     private long _count;
 
-    public IReadOnlyList<SourceRecord> Insert(CapturedTable table, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset) =>
+    public IReadOnlyList<SourceRecord> Insert(
+        CapturedTable table, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset) =>
         CreateChangeRecords(table, "c", table.KeyOf(values), null, table.RowOf(values), source, offset);
 
     /// <summary>A changed key becomes a delete and a create, each with the other key in a header.</summary>
     /// <param name="old">The old row, or at least its key; null if the server has sent neither.</param>
     /// <param name="whole">The old row, if the server has sent all of it.</param>
     public IReadOnlyList<SourceRecord> Update(
-        CapturedTable table, string?[]? old, string?[]? whole, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset)
+        CapturedTable table,
+        string?[]? old,
+        string?[]? whole,
+        string?[] values,
+        Struct source,
+        IReadOnlyDictionary<string, object?> offset)
     {
         var before = whole is null ? null : table.RowOf(whole);
         var row = table.RowOf(values);
@@ -47,12 +60,17 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         return
         [
             .. Delete(table, old!, source, offset, new Header("__debezium.newkey", key!.Schema, key)),
-            .. CreateChangeRecords(table, "c", key, null, row, source, offset, new Header("__debezium.oldkey", key.Schema, oldKey)),
+            .. CreateChangeRecords(
+                table, "c", key, null, row, source, offset, new Header("__debezium.oldkey", key.Schema, oldKey)),
         ];
     }
 
     public IReadOnlyList<SourceRecord> Delete(
-        CapturedTable table, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset, params IReadOnlyList<Header> headers)
+        CapturedTable table,
+        string?[] values,
+        Struct source,
+        IReadOnlyDictionary<string, object?> offset,
+        params IReadOnlyList<Header> headers)
     {
         var key = table.KeyOf(values);
         var deleted = CreateChangeRecords(table, "d", key, table.RowOf(values), null, source, offset, headers);
@@ -64,7 +82,8 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         return [.. deleted, envelope.Tombstone(table, key, offset)];
     }
 
-    public IReadOnlyList<SourceRecord> Truncate(CapturedTable table, Struct source, IReadOnlyDictionary<string, object?> offset) =>
+    public IReadOnlyList<SourceRecord> Truncate(
+        CapturedTable table, Struct source, IReadOnlyDictionary<string, object?> offset) =>
         CreateChangeRecords(table, "t", null, null, null, source, offset);
 
     /// <param name="offset">The offset after the transaction.</param>
@@ -82,11 +101,20 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     }
 
     private IReadOnlyList<SourceRecord> CreateChangeRecords(
-        CapturedTable table, string operation, Struct? key, Struct? before, Struct? after, Struct source, IReadOnlyDictionary<string, object?> offset,
+        CapturedTable table,
+        string operation,
+        Struct? key,
+        Struct? before,
+        Struct? after,
+        Struct source,
+        IReadOnlyDictionary<string, object?> offset,
         params IReadOnlyList<Header> headers)
     {
         var transactionBlock = settings.HasTransactions ? CountChange(table) : null;
-        var change = envelope.Change(table, operation, key, before, after, source, offset, transactionBlock) with { Headers = headers };
+        var change = envelope.Change(table, operation, key, before, after, source, offset, transactionBlock) with
+        {
+            Headers = headers,
+        };
         return _count == 1 ? [CreateBoundaryRecord("BEGIN", offset, null, null), change] : [change];
     }
 
@@ -95,10 +123,16 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
     {
         var name = settings.FullNameOf(table.SchemaName, table.Name);
         _counts[name] = _counts.GetValueOrDefault(name) + 1;
-        return new Struct(Envelope.TransactionBlock) { ["id"] = id, ["total_order"] = ++_count, ["data_collection_order"] = _counts[name] };
+        return new Struct(Envelope.TransactionBlock)
+        {
+            ["id"] = id,
+            ["total_order"] = ++_count,
+            ["data_collection_order"] = _counts[name],
+        };
     }
 
-    private SourceRecord CreateBoundaryRecord(string status, IReadOnlyDictionary<string, object?> offset, long? count, object?[]? collections) => new(
+    private SourceRecord CreateBoundaryRecord(
+        string status, IReadOnlyDictionary<string, object?> offset, long? count, object?[]? collections) => new(
         envelope.Partition,
         offset,
         $"{settings.Prefix}.transaction",

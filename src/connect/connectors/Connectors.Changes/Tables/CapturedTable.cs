@@ -8,8 +8,8 @@ namespace Milena.Connectors.Changes;
 internal sealed record CapturedColumn(string Name, int Position, ColumnType Type, bool IsOptional, string? Default)
 {
     /// <summary>
-    /// The column's schema. It includes the default, so that readers can also read records from before the column was added. A nullable column gets
-    /// none, because readers would see the default instead of null.
+    /// The column's schema. It includes the default, so that readers can also read records from before the column was
+    /// added. A nullable column gets none, because readers would see the default instead of null.
     /// </summary>
     public Schema Schema
     {
@@ -59,7 +59,12 @@ internal sealed class CapturedTable
     /// <param name="columns">All of the table. The lists and masks are applied here.</param>
     /// <param name="keys">Those of the primary key, in its order.</param>
     public CapturedTable(
-        ChangeSettings settings, Schema source, string schema, string name, IEnumerable<CapturedColumn> columns, IReadOnlyList<CapturedColumn> keys)
+        ChangeSettings settings,
+        Schema source,
+        string schema,
+        string name,
+        IEnumerable<CapturedColumn> columns,
+        IReadOnlyList<CapturedColumn> keys)
     {
         SchemaName = schema;
         Name = name;
@@ -70,7 +75,9 @@ internal sealed class CapturedTable
             columns.Where(column => settings.HasColumn(schema, name, column.Name))
                 .Select(column => column with { Type = settings.Masks.Apply(column.Type, schema, name, column.Name) }));
         var schemaPrefix = settings.NameOf($"{settings.Prefix}.{settings.FullNameOf(schema, name)}");
-        _row = Schema.OfStruct($"{schemaPrefix}.Value", [.. _columns.Select(column => new Field(column.Field, column.Column.Schema))]).Optional();
+        _row = Schema.OfStruct(
+            $"{schemaPrefix}.Value",
+            [.. _columns.Select(column => new Field(column.Field, column.Column.Schema))]).Optional();
         if (keys.Count > 0)
         {
             var keyFields = _keys.Select(key => new Field(key.Field, key.Column.Type.Schema));
@@ -125,7 +132,8 @@ internal sealed class CapturedTable
     public string?[] KeyValuesOf(string?[] values) => [.. _keys.Select(key => values[key.Column.Position])];
 
     /// <exception cref="ConnectException">Two columns would have the same field.</exception>
-    private List<(string Field, CapturedColumn Column)> AssignFieldNames(ChangeSettings settings, IEnumerable<CapturedColumn> columns)
+    private List<(string Field, CapturedColumn Column)> AssignFieldNames(
+        ChangeSettings settings, IEnumerable<CapturedColumn> columns)
     {
         var fields = columns.Select(column => (Field: settings.FieldOf(column.Name), Column: column)).ToList();
         var collision = fields

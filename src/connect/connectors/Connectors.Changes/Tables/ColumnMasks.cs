@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Connectors.Changes;
 
 /// <summary>
-/// Masks or truncates the strings of some columns: <c>column.mask.with.12.chars</c> and <c>column.truncate.to.20.chars</c>, with patterns
-/// for SCHEMA.TABLE.COLUMN.
+/// Masks or truncates the strings of some columns: <c>column.mask.with.12.chars</c> and
+/// <c>column.truncate.to.20.chars</c>, with patterns for SCHEMA.TABLE.COLUMN.
 /// </summary>
 internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> settings)
 {

@@ -3,8 +3,12 @@ namespace Milena.Connectors.Changes;
 /// <summary>How the values of a column are written.</summary>
 /// <param name="Schema">Not optional.</param>
 /// <param name="Read">Parses the server's text format.</param>
-/// <param name="Missing">The substitute for a required value that is unknown: for a deleted row, the server sends only the key.</param>
-/// <param name="Unavailable">Stands for a large value that an update has not changed; null for types that are never large.</param>
+/// <param name="Missing">
+/// The substitute for a required value that is unknown: for a deleted row, the server sends only the key.
+/// </param>
+/// <param name="Unavailable">
+/// Stands for a large value that an update has not changed; null for types that are never large.
+/// </param>
 internal sealed record ColumnType(Schema Schema, Func<string, object> Read, object Missing, object? Unavailable = null)
 {
     /// <summary>Tells the texts that count as null, such as a date that the calendar lacks.</summary>

@@ -3,11 +3,17 @@ using System.Globalization;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>The schemas that Debezium gives to decimals, bytes, times and points in every database, by the modes that a user has set.</summary>
+/// <summary>
+/// The schemas that Debezium gives to decimals, bytes, times and points in every database, by the modes that a user has
+/// set.
+/// </summary>
 internal abstract class CommonTypes(ChangeSettings settings)
 {
     protected static readonly Schema Point = Schema.OfStruct(
-        "io.debezium.data.geometry.Point", new Field("x", Schema.Float64), new Field("y", Schema.Float64), new Field("wkb", Schema.Bytes.Optional()),
+        "io.debezium.data.geometry.Point",
+        new Field("x", Schema.Float64),
+        new Field("y", Schema.Float64),
+        new Field("wkb", Schema.Bytes.Optional()),
         new Field("srid", Schema.Int32.Optional())) with
     {
         Version = 1,
@@ -16,12 +22,14 @@ internal abstract class CommonTypes(ChangeSettings settings)
 
     protected ChangeSettings Settings { get; } = settings;
 
-    protected static Schema Named(Schema schema, string name, params IEnumerable<(string Name, string Value)> parameters) => schema with
-    {
-        Name = name,
-        Version = 1,
-        Parameters = new ReadOnlyDictionary<string, string>(parameters.ToDictionary(parameter => parameter.Name, parameter => parameter.Value)),
-    };
+    protected static Schema Named(
+        Schema schema, string name, params IEnumerable<(string Name, string Value)> parameters) => schema with
+        {
+            Name = name,
+            Version = 1,
+            Parameters = new ReadOnlyDictionary<string, string>(
+            parameters.ToDictionary(parameter => parameter.Name, parameter => parameter.Value)),
+        };
 
     protected static double ReadDouble(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
@@ -54,7 +62,8 @@ internal abstract class CommonTypes(ChangeSettings settings)
     {
         if (!BigDecimal.TryParse(text, out var value))
         {
-            throw new DataException($"{text} is no number with digits: {ChangeConfig.Decimals}=double or string can write it.");
+            throw new DataException(
+                $"{text} is no number with digits: {ChangeConfig.Decimals}=double or string can write it.");
         }
 
         return value;
@@ -79,9 +88,16 @@ internal abstract class CommonTypes(ChangeSettings settings)
         return new ColumnType(Schema.String, text => write(read(text)), "", encodedPlaceholder);
     }
 
-    /// <summary>A point, including its well-known binary (WKB) form: the byte order, the type 1, and the coordinates.</summary>
+    /// <summary>
+    /// A point, including its well-known binary (WKB) form: the byte order, the type 1, and the coordinates.
+    /// </summary>
     protected static Struct PointOf(double x, double y) =>
-        new(Point) { ["x"] = x, ["y"] = y, ["wkb"] = (byte[])[1, 1, 0, 0, 0, .. BitConverter.GetBytes(x), .. BitConverter.GetBytes(y)] };
+        new(Point)
+        {
+            ["x"] = x,
+            ["y"] = y,
+            ["wkb"] = (byte[])[1, 1, 0, 0, 0, .. BitConverter.GetBytes(x), .. BitConverter.GetBytes(y)],
+        };
 
     /// <param name="name">date, time or timestamp, each without a zone.</param>
     /// <param name="modifier">The digits of a second's fraction, up to 7; -1 for microseconds.</param>
@@ -90,24 +106,41 @@ internal abstract class CommonTypes(ChangeSettings settings)
         var isMilliseconds = modifier is >= 0 and <= 3;
         return (Settings.Times, name) switch
         {
-            ("connect", "date") => new ColumnType(LogicalTypes.DateSchema, text => TimeText.Finite(text).ToDate(), default(WideTime).ToDate()),
+            ("connect", "date") => new ColumnType(
+                LogicalTypes.DateSchema, text => TimeText.Finite(text).ToDate(), default(WideTime).ToDate()),
             ("connect", "time") => new ColumnType(LogicalTypes.TimeSchema, ReadTimeOfDay, TimeOnly.MinValue),
             ("connect", _) => new ColumnType(
-                LogicalTypes.TimestampSchema, text => WideTime.OfMilliseconds(TimeText.Finite(text).Milliseconds).ToTimestamp(), DateTime.UnixEpoch),
+                LogicalTypes.TimestampSchema,
+                text => WideTime.OfMilliseconds(TimeText.Finite(text).Milliseconds).ToTimestamp(),
+                DateTime.UnixEpoch),
             ("isostring", "date") =>
-                new ColumnType(Named(Schema.String, "io.debezium.time.IsoDate"), text => TimeText.Read(text).ToString("'Z'"), "1970-01-01Z"),
-            ("isostring", "time") => new ColumnType(Named(Schema.String, "io.debezium.time.IsoTime"), text => $"{text}Z", "00:00:00Z"),
+                new ColumnType(
+                    Named(Schema.String, "io.debezium.time.IsoDate"),
+                    text => TimeText.Read(text).ToString("'Z'"),
+                    "1970-01-01Z"),
+            ("isostring", "time") =>
+                new ColumnType(Named(Schema.String, "io.debezium.time.IsoTime"), text => $"{text}Z", "00:00:00Z"),
             ("isostring", _) =>
-                new ColumnType(Named(Schema.String, "io.debezium.time.IsoTimestamp"), TimeText.ZonedTimestamp, "1970-01-01T00:00:00Z"),
-            (_, "date") => new ColumnType(Named(Schema.Int32, "io.debezium.time.Date"), text => TimeText.Read(text).Days, 0),
+                new ColumnType(
+                    Named(Schema.String, "io.debezium.time.IsoTimestamp"),
+                    TimeText.ZonedTimestamp,
+                    "1970-01-01T00:00:00Z"),
+            (_, "date") =>
+                new ColumnType(Named(Schema.Int32, "io.debezium.time.Date"), text => TimeText.Read(text).Days, 0),
             ("adaptive", "time") when isMilliseconds =>
-                new ColumnType(Named(Schema.Int32, "io.debezium.time.Time"), text => (int)(TimeText.Time(text) / 1000), 0),
+                new ColumnType(
+                    Named(Schema.Int32, "io.debezium.time.Time"), text => (int)(TimeText.Time(text) / 1000), 0),
             ("adaptive", "time") when modifier > 6 =>
-                new ColumnType(Named(Schema.Int64, "io.debezium.time.NanoTime"), text => TimeText.NanosecondsOfDay(text), 0L),
-            (_, "time") => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTime"), text => TimeText.Time(text), 0L),
-            _ when modifier > 6 => new ColumnType(Named(Schema.Int64, "io.debezium.time.NanoTimestamp"), text => TimeText.Nanoseconds(text), 0L),
-            _ when isMilliseconds => new ColumnType(Named(Schema.Int64, "io.debezium.time.Timestamp"), text => TimeText.Read(text).Milliseconds, 0L),
-            _ => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTimestamp"), text => TimeText.Microseconds(text), 0L),
+                new ColumnType(
+                    Named(Schema.Int64, "io.debezium.time.NanoTime"), text => TimeText.NanosecondsOfDay(text), 0L),
+            (_, "time") =>
+                new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroTime"), text => TimeText.Time(text), 0L),
+            _ when modifier > 6 => new ColumnType(
+                Named(Schema.Int64, "io.debezium.time.NanoTimestamp"), text => TimeText.Nanoseconds(text), 0L),
+            _ when isMilliseconds => new ColumnType(
+                Named(Schema.Int64, "io.debezium.time.Timestamp"), text => TimeText.Read(text).Milliseconds, 0L),
+            _ => new ColumnType(
+                Named(Schema.Int64, "io.debezium.time.MicroTimestamp"), text => TimeText.Microseconds(text), 0L),
         };
     }
 

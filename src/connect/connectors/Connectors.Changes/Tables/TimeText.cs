@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Milena.Connectors.Changes;
 
 /// <summary>
-/// Reads dates and times as SQL writes them: <c>2020-01-31 23:59:59.5+00</c>, <c>0044-03-15 BC</c>. Databases know more years than .NET.
+/// Reads dates and times as SQL writes them: <c>2020-01-31 23:59:59.5+00</c>, <c>0044-03-15 BC</c>. Databases know more
+/// years than .NET.
 /// </summary>
 internal static class TimeText
 {
@@ -28,9 +29,11 @@ internal static class TimeText
     };
 
     /// <summary>Nanoseconds since 1970, which an int64 holds from 1677 to 2262.</summary>
-    public static long Nanoseconds(string text) => ToInt64(Read(text).Ticks * TimeSpan.NanosecondsPerTick, "nanoseconds", text);
+    public static long Nanoseconds(string text) =>
+        ToInt64(Read(text).Ticks * TimeSpan.NanosecondsPerTick, "nanoseconds", text);
 
-    public static long NanosecondsOfDay(string text) => TimeSpan.Parse(text, CultureInfo.InvariantCulture).Ticks * TimeSpan.NanosecondsPerTick;
+    public static long NanosecondsOfDay(string text) =>
+        TimeSpan.Parse(text, CultureInfo.InvariantCulture).Ticks * TimeSpan.NanosecondsPerTick;
 
     /// <summary>Infinite times become the first and the last time that nearly every sink holds.</summary>
     public static WideTime Finite(string text)
@@ -39,11 +42,15 @@ internal static class TimeText
         return time.IsInfinite ? time.Clamped : time;
     }
 
-    /// <summary>Microseconds since midnight. PostgreSQL has 24:00:00, and MySQL any duration from -838:59:59 to 838:59:59.</summary>
+    /// <summary>
+    /// Microseconds since midnight. PostgreSQL has 24:00:00, and MySQL any duration from -838:59:59 to 838:59:59.
+    /// </summary>
     public static long Time(string text)
     {
         var parts = text.TrimStart('-').Split(':');
-        var seconds = parts.Length > 2 ? decimal.Parse(parts[2], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) : 0;
+        var seconds = parts.Length > 2
+            ? decimal.Parse(parts[2], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture)
+            : 0;
         var hours = ParseDigits(parts[0]);
         var minutes = ParseDigits(parts.ElementAtOrDefault(1) ?? "");
         var micros = (((hours * 3600) + (minutes * 60)) * 1_000_000L) + (long)(seconds * 1_000_000);
@@ -56,7 +63,8 @@ internal static class TimeText
         var micros = Time(text);
         if (micros is < 0 or > MicrosPerDay)
         {
-            throw new DataException($"{text} is no time of day: {ChangeConfig.Times}=adaptive_time_microseconds can write it.");
+            throw new DataException(
+                $"{text} is no time of day: {ChangeConfig.Times}=adaptive_time_microseconds can write it.");
         }
 
         return micros;
@@ -69,7 +77,8 @@ internal static class TimeText
     {
         if (count != (long)count)
         {
-            throw new DataException($"{text} has more {unit} than an int64 holds: {ChangeConfig.Times}=connect or isostring can write it.");
+            throw new DataException(
+                $"{text} has more {unit} than an int64 holds: {ChangeConfig.Times}=connect or isostring can write it.");
         }
 
         return (long)count;

@@ -5,7 +5,10 @@ namespace Milena.Connectors.ClickHouse;
 /// <param name="Arguments">The arguments in its parentheses.</param>
 internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, bool IsNullable)
 {
-    /// <summary>The types of an array's elements, a map's keys and values, or a tuple's elements, with their names if they have any.</summary>
+    /// <summary>
+    /// The types of an array's elements, a map's keys and values, or a tuple's elements, with their names if they have
+    /// any.
+    /// </summary>
     public IReadOnlyList<(string? Name, ColumnType Type)> Parts { get; private init; } = [];
 
     public static ColumnType Parse(string text)
@@ -20,7 +23,10 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
             "LowCardinality" => Parse(arguments[0]),
             "SimpleAggregateFunction" => Parse(arguments[^1]),
             "Array" or "Map" =>
-                new ColumnType(name, arguments, false) { Parts = [.. arguments.Select(argument => ((string?)null, Parse(argument)))] },
+                new ColumnType(name, arguments, false)
+                {
+                    Parts = [.. arguments.Select(argument => ((string?)null, Parse(argument)))],
+                },
             "Tuple" => new ColumnType(name, arguments, false) { Parts = [.. arguments.Select(ParseElement)] },
             _ => new ColumnType(name, arguments, false),
         };

@@ -16,7 +16,8 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
     /// <returns>Null where there is none of that name.</returns>
     public async ValueTask<Table?> FindAsync(string name, CancellationToken cancellation)
     {
-        if (refreshInterval > TimeSpan.Zero && Environment.TickCount64 - _lastRefreshMs > refreshInterval.TotalMilliseconds)
+        if (refreshInterval > TimeSpan.Zero
+            && Environment.TickCount64 - _lastRefreshMs > refreshInterval.TotalMilliseconds)
         {
             Forget();
         }
@@ -29,7 +30,8 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
                 cancellation);
             if (columns.Count > 0)
             {
-                table = new Table(name, columns.ToDictionary(column => column[0], column => ColumnType.Parse(column[1])));
+                table = new Table(
+                    name, columns.ToDictionary(column => column[0], column => ColumnType.Parse(column[1])));
             }
 
             _tables[name] = table;
@@ -38,20 +40,26 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
         return table;
     }
 
-    /// <summary>Whether the order of rows has no meaning. In other tables, such as <c>ReplacingMergeTree</c>, the last row of a key wins.</summary>
+    /// <summary>
+    /// Whether the order of rows has no meaning. In other tables, such as <c>ReplacingMergeTree</c>, the last row of a
+    /// key wins.
+    /// </summary>
     public async Task<bool> KeepsAllRowsAsync(string name, CancellationToken cancellation)
     {
         var rows = await server.QueryAsync(
-            $"SELECT engine FROM system.tables WHERE database = {Sql.QuoteString(server.Database)} AND name = {Sql.QuoteString(name)}", cancellation);
+            $"SELECT engine FROM system.tables WHERE database = {Sql.QuoteString(server.Database)} AND name = {Sql.QuoteString(name)}",
+            cancellation);
         return rows is [[var engine]]
-            && engine is "MergeTree" or "ReplicatedMergeTree" or "SharedMergeTree" or "Memory" or "Log" or "TinyLog" or "StripeLog";
+            && engine is "MergeTree" or "ReplicatedMergeTree" or "SharedMergeTree" or "Memory" or "Log" or "TinyLog"
+                or "StripeLog";
     }
 
     /// <summary>The materialized views of all databases.</summary>
     public async Task<List<MaterializedView>> ReadViewsAsync(CancellationToken cancellation)
     {
         var views = await server.QueryAsync(
-            "SELECT database, name, create_table_query FROM system.tables WHERE engine = 'MaterializedView'", cancellation);
+            "SELECT database, name, create_table_query FROM system.tables WHERE engine = 'MaterializedView'",
+            cancellation);
         return [.. views.Select(view => new MaterializedView($"{view[0]}.{view[1]}", view[2]))];
     }
 

@@ -5,10 +5,13 @@ internal static class TableCreator
 {
     private const int MaxDigits = 38;
 
-    /// <param name="hasMaps">Whether the server supports maps, dates before 1970, and times with fractions of a second.</param>
+    /// <param name="hasMaps">
+    /// Whether the server supports maps, dates before 1970, and times with fractions of a second.
+    /// </param>
     public static string BuildCreateStatement(string table, Schema schema, bool hasMaps)
     {
-        var columns = schema.Fields.Select(field => $"{Sql.QuoteName(field.Name)} {GetColumnType(field.Schema, hasMaps)}");
+        var columns = schema.Fields.Select(
+            field => $"{Sql.QuoteName(field.Name)} {GetColumnType(field.Schema, hasMaps)}");
         return $"CREATE TABLE IF NOT EXISTS {Sql.QuoteName(table)} ({string.Join(", ", columns)}) "
             + "ENGINE = MergeTree() ORDER BY tuple()";
     }
@@ -17,7 +20,8 @@ internal static class TableCreator
     {
         var type = (schema.Name, schema.Type) switch
         {
-            (LogicalTypes.Decimal, _) => $"Decimal({MaxDigits}, {Math.Clamp(LogicalTypes.ScaleOf(schema), 0, MaxDigits)})",
+            (LogicalTypes.Decimal, _) =>
+                $"Decimal({MaxDigits}, {Math.Clamp(LogicalTypes.ScaleOf(schema), 0, MaxDigits)})",
             (LogicalTypes.Date, _) => hasMaps ? "Date32" : "Date",
             (LogicalTypes.Timestamp, _) => hasMaps ? "DateTime64(3, 'UTC')" : "DateTime",
             (_, SchemaType.Int8) => "Int8",

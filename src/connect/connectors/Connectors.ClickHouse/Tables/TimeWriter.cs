@@ -4,17 +4,27 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.ClickHouse;
 
-/// <summary>Writes values for columns of dates and times. The server would store another time in place of one that is out of range.</summary>
+/// <summary>
+/// Writes values for columns of dates and times. The server would store another time in place of one that is out of
+/// range.
+/// </summary>
 /// <param name="isNewServer">Older servers end <c>Date</c> and <c>DateTime</c> with the year 2105.</param>
-/// <param name="tellClamped">Takes a column and a sentence about a time that was clamped. Null to refuse such times.</param>
+/// <param name="tellClamped">
+/// Takes a column and a sentence about a time that was clamped. Null to refuse such times.
+/// </param>
 internal sealed partial class TimeWriter(bool isNewServer, Action<string, string>? tellClamped)
 {
-    /// <summary>Beyond 9999-12-31, which many tables hold. As milliseconds, this is still the first hour of 1970.</summary>
+    /// <summary>
+    /// Beyond 9999-12-31, which many tables hold. As milliseconds, this is still the first hour of 1970.
+    /// </summary>
     private const int MaxDays = 3_000_000;
 
     private readonly HashSet<string> _reportedColumns = [];
 
-    /// <summary>Times carry their zone, so that neither the server's nor the column's changes them. Texts in range stay as they are.</summary>
+    /// <summary>
+    /// Times carry their zone, so that neither the server's nor the column's changes them. Texts in range stay as they
+    /// are.
+    /// </summary>
     /// <param name="toInteger">Reads a value that is no time as a number.</param>
     /// <exception cref="DataException">The time is out of the column's range.</exception>
     public string Write(string column, ColumnType type, object value, Func<object, BigInteger> toInteger)
@@ -38,7 +48,8 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
                 time -= offset ?? TimeSpan.Zero;
             }
         }
-        else if (DatePart().Match(text) is { Success: true, Value: not "0000-00-00" } date && !WideTime.TryParse(date.Value, out _, out _))
+        else if (DatePart().Match(text) is { Success: true, Value: not "0000-00-00" } date
+            && !WideTime.TryParse(date.Value, out _, out _))
         {
             // The server would count on into the next month.
             throw new DataException($"There is no date {date.Value}.");
@@ -60,7 +71,8 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
         var problem = $"{time.ToString(format)} is not between {first.ToString(format)} and {new WideTime(end.Ticks - 1).ToString(format)}.";
         if (tellClamped is null)
         {
-            throw new DataException($"{problem} Give the column a wider type, or set {ClickHouseSinkConnector.ClampsTimes}=true.");
+            throw new DataException(
+                $"{problem} Give the column a wider type, or set {ClickHouseSinkConnector.ClampsTimes}=true.");
         }
 
         if (_reportedColumns.Add(column))
@@ -81,13 +93,15 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
         return $"'T'HH:mm:ss{fraction}'Z'";
     }
 
-    /// <summary>JSON without a schema gives dates as days since 1970. A number too large for days is read as milliseconds.</summary>
+    /// <summary>
+    /// JSON without a schema gives dates as days since 1970. A number too large for days is read as milliseconds.
+    /// </summary>
     private static WideTime ConvertNumberToDate(BigInteger number) =>
         BigInteger.Abs(number) > MaxDays ? WideTime.OfMilliseconds((long)number) : WideTime.OfDays((int)number);
 
     /// <summary>
-    /// Reads numbers as ClickHouse does: as seconds, or in the fraction of a second that the column uses. A number too large for the seconds of
-    /// a DateTime is in milliseconds, as in JSON without a schema.
+    /// Reads numbers as ClickHouse does: as seconds, or in the fraction of a second that the column uses. A number too
+    /// large for the seconds of a DateTime is in milliseconds, as in JSON without a schema.
     /// </summary>
     private static WideTime ConvertNumberToTime(BigInteger number, int digits)
     {

@@ -7,8 +7,13 @@ using System.Text.Json;
 namespace Milena.Connectors.ClickHouse;
 
 /// <summary>Writes values in <c>JSONEachRow</c> as the types of their columns require.</summary>
-/// <remarks>The server would truncate numbers that are too large, and treat a missing value as zero. Such values are refused here.</remarks>
-/// <param name="namesElements">Whether the server reads tuples whose elements have names as objects: newer ones do.</param>
+/// <remarks>
+/// The server would truncate numbers that are too large, and treat a missing value as zero. Such values are refused
+/// here.
+/// </remarks>
+/// <param name="namesElements">
+/// Whether the server reads tuples whose elements have names as objects: newer ones do.
+/// </param>
 /// <param name="reportClamped">See <see cref="TimeWriter"/>.</param>
 internal sealed class ValueWriter(bool namesElements, Action<string, string>? reportClamped = null)
 {
@@ -39,7 +44,9 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
                 {
                     Write(json, column, type, schema?.FieldOf(column)?.Schema, value);
                 }
-                catch (Exception e) when (e is DataException or FormatException or OverflowException or InvalidCastException or ArgumentException)
+                catch (Exception e)
+                    when (e is DataException or FormatException or OverflowException or InvalidCastException
+                        or ArgumentException)
                 {
                     throw new DataException($"The column '{column}' is of the type {type.Name}: {e.Message}", e);
                 }
@@ -101,9 +108,12 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
                 json.WriteRawValue(exact.WithScale(scale).ToString());
                 break;
             case "DateTime" or "DateTime32" or "DateTime64" or "Date" or "Date32":
-                json.WriteStringValue(_times.Write(column, type, WideTime.Of(schema, value) ?? value, ConvertToInteger));
+                json.WriteStringValue(
+                    _times.Write(column, type, WideTime.Of(schema, value) ?? value, ConvertToInteger));
                 break;
-            case "UUID" when value is string uuid && !Guid.TryParseExact(uuid, "D", out _) && !Guid.TryParseExact(uuid, "N", out _):
+            case "UUID" when value is string uuid
+                && !Guid.TryParseExact(uuid, "D", out _)
+                && !Guid.TryParseExact(uuid, "N", out _):
                 // Old servers read any letter as a hexadecimal digit.
                 throw new DataException($"'{uuid}' is no UUID.");
             case "String" or "FixedString" or "UUID" or "IPv4" or "IPv6" or "Enum8" or "Enum16":
@@ -227,7 +237,9 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         json.WriteRawValue(raw.WrittenSpan, skipInputValidation: true);
     }
 
-    /// <summary>The text of a value that needs its schema, because it is or may contain a time that .NET's types cannot hold.</summary>
+    /// <summary>
+    /// The text of a value that needs its schema, because it is or may contain a time that .NET's types cannot hold.
+    /// </summary>
     private static string? FormatWithSchema(Schema? schema, object value)
     {
         if (schema?.Type is SchemaType.Array or SchemaType.Map)
@@ -251,12 +263,15 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
     /// <returns>Null for a value without fields.</returns>
     public static IEnumerable<KeyValuePair<string, object?>>? FieldsOf(object? value) => value switch
     {
-        Struct structValue => structValue.Schema.Fields.Select((field, index) => KeyValuePair.Create(field.Name, structValue[index])),
-        IReadOnlyDictionary<object, object?> map => map.Select(pair => KeyValuePair.Create(FormatValue(pair.Key), pair.Value)),
+        Struct structValue =>
+            structValue.Schema.Fields.Select((field, index) => KeyValuePair.Create(field.Name, structValue[index])),
+        IReadOnlyDictionary<object, object?> map =>
+            map.Select(pair => KeyValuePair.Create(FormatValue(pair.Key), pair.Value)),
         _ => null,
     };
 
-    private static Schema? FindElementSchema(Schema? schema, string name) => schema?.ValueSchema ?? schema?.FieldOf(name)?.Schema;
+    private static Schema? FindElementSchema(Schema? schema, string name) =>
+        schema?.ValueSchema ?? schema?.FieldOf(name)?.Schema;
 
     private static BigDecimal ConvertToDecimal(object value) => value switch
     {
@@ -300,5 +315,6 @@ internal sealed class ValueWriter(bool namesElements, Action<string, string>? re
         return (-limit, limit - 1);
     }
 
-    private static DataException CreateMismatchError(object value) => new($"A value of the type {value.GetType().Name} does not fit.");
+    private static DataException CreateMismatchError(object value) =>
+        new($"A value of the type {value.GetType().Name} does not fit.");
 }

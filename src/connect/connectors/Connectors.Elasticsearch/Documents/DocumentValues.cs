@@ -7,11 +7,13 @@ namespace Milena.Connectors.Elasticsearch;
 internal static class DocumentValues
 {
     /// <param name="compactsMaps">
-    /// Whether maps with a schema and string keys become objects. Other maps become lists of objects with a key and a value.
+    /// Whether maps with a schema and string keys become objects. Other maps become lists of objects with a key and a
+    /// value.
     /// </param>
     public static PlainJson Json(bool compactsMaps) => new()
     {
-        // The engines read milliseconds as dates, and choose between integer and floating-point types by the first document.
+        // The engines read milliseconds as dates, and choose between integer and floating-point types by the first
+        // document.
         Times = JsonTimes.Milliseconds,
         TimeNumberWriter = WriteMilliseconds,
         Floats = JsonFloats.Java,
@@ -20,15 +22,19 @@ internal static class DocumentValues
     };
 
     /// <returns>The members of a document; null if the value cannot be a document.</returns>
-    public static IReadOnlyList<(string Name, Schema? Schema, object? Value)>? MembersOf(Schema? schema, object? value) => value switch
-    {
-        Struct fields => [.. fields.Schema.Fields.Select((field, index) => (field.Name, (Schema?)field.Schema, fields[index]))],
-        IReadOnlyDictionary<object, object?> map when map.Keys.All(key => key is string) =>
-            [.. map.Select(pair => ((string)pair.Key, schema?.ValueSchema, pair.Value))],
-        _ => null,
-    };
+    public static IReadOnlyList<(string Name, Schema? Schema, object? Value)>? MembersOf(
+        Schema? schema, object? value) => value switch
+        {
+            Struct fields =>
+                [.. fields.Schema.Fields.Select((field, index) => (field.Name, (Schema?)field.Schema, fields[index]))],
+            IReadOnlyDictionary<object, object?> map when map.Keys.All(key => key is string) =>
+                [.. map.Select(pair => ((string)pair.Key, schema?.ValueSchema, pair.Value))],
+            _ => null,
+        };
 
-    /// <summary>The engines' default format for dates first tries a number as a year: four digits, or a sign and up to ten.</summary>
+    /// <summary>
+    /// The engines' default format for dates first tries a number as a year: four digits, or a sign and up to ten.
+    /// </summary>
     /// <remarks>
     /// The forms written here cannot be mistaken for years. Unlike ISO 8601, they also suit the format epoch_millis and
     /// numeric fields, so no existing mapping has to change. Long numbers get leading zeros instead of a decimal place:

@@ -17,21 +17,31 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
     /// </summary>
     private const string TimeFormat = "strict_date_time||epoch_millis||strict_date_optional_time";
 
-    /// <summary>The mapping of a data stream. It has no dynamic templates, which would replace those of the stream's index template.</summary>
+    /// <summary>
+    /// The mapping of a data stream. It has no dynamic templates, which would replace those of the stream's index
+    /// template.
+    /// </summary>
     public byte[] Write(Schema schema) => JsonSerializer.SerializeToUtf8Bytes(CreateMapping(schema));
 
-    /// <summary>The part of the mapping that an index lacks. Without it, the server would map dates as numbers, and doubles as floats.</summary>
+    /// <summary>
+    /// The part of the mapping that an index lacks. Without it, the server would map dates as numbers, and doubles as
+    /// floats.
+    /// </summary>
     /// <param name="indices">The server's mappings by index. An alias may cover several.</param>
     /// <returns>Null if nothing is lacking, or if the user has set how the index maps new fields.</returns>
     public byte[]? WriteMissing(Schema schema, byte[] indices)
     {
         var wanted = CreateMapping(schema);
         var templates = new JsonObject();
-        foreach (var present in JsonNode.Parse(indices)!.AsObject().Select(index => index.Value?["mappings"]).OfType<JsonObject>())
+        foreach (var present in JsonNode.Parse(indices)!.AsObject()
+            .Select(index => index.Value?["mappings"])
+            .OfType<JsonObject>())
         {
-            var existingTemplates = present[Templates]?.AsArray().SelectMany(template => template!.AsObject()).ToList() ?? [];
+            var existingTemplates = present[Templates]?.AsArray().SelectMany(template => template!.AsObject()).ToList()
+                ?? [];
             var isCustomized = present.Any(setting => setting.Key is not (Properties or Templates))
-                || existingTemplates.Exists(template => !template.Key.StartsWith(TemplatePrefix, StringComparison.Ordinal));
+                || existingTemplates.Exists(
+                    template => !template.Key.StartsWith(TemplatePrefix, StringComparison.Ordinal));
             if (isCustomized)
             {
                 return null;
@@ -50,7 +60,8 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         if (hasNewTemplates)
         {
             // The list replaces the server's, so it has the known templates too.
-            wanted[Templates] = new JsonArray([.. templates.Select(template => new JsonObject { [template.Key] = template.Value!.DeepClone() })]);
+            wanted[Templates] = new JsonArray(
+                [.. templates.Select(template => new JsonObject { [template.Key] = template.Value!.DeepClone() })]);
         }
 
         var needsUpdate = hasNewTemplates || wanted[Properties]!.AsObject().Count > 0;
@@ -92,7 +103,8 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         return node as JsonObject;
     }
 
-    private bool IsCompactMap(Schema schema) => compactsMaps && schema is { Type: SchemaType.Map, KeySchema.Type: SchemaType.String };
+    private bool IsCompactMap(Schema schema) =>
+        compactsMaps && schema is { Type: SchemaType.Map, KeySchema.Type: SchemaType.String };
 
     /// <returns>Null for a value without fields.</returns>
     private IReadOnlyList<Field>? FindFields(Schema schema) => schema.Type switch
@@ -127,7 +139,10 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
     private JsonObject CreateMapping(IReadOnlyList<Field> fields) =>
         new(fields.Select(field => KeyValuePair.Create(field.Name, (JsonNode?)CreateMapping(field.Schema))));
 
-    /// <summary>The keys of a map become fields that no schema lists. Templates give them a type where the server would guess another.</summary>
+    /// <summary>
+    /// The keys of a map become fields that no schema lists. Templates give them a type where the server would guess
+    /// another.
+    /// </summary>
     private void AddTemplates(JsonObject templates, Schema schema, string path, bool isInMap)
     {
         if (schema.Type == SchemaType.Array)
@@ -157,7 +172,12 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
             {
                 templates.TryAdd(
                     $"{TemplatePrefix}{path} {kind}",
-                    new JsonObject { ["path_match"] = path, ["match_mapping_type"] = kind, ["mapping"] = CreateScalarMapping(schema) });
+                    new JsonObject
+                    {
+                        ["path_match"] = path,
+                        ["match_mapping_type"] = kind,
+                        ["mapping"] = CreateScalarMapping(schema),
+                    });
             }
         }
     }
@@ -187,7 +207,10 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         if (type == "text")
         {
             // Map a string both ways: as text to search by words, and as a keyword to sort and aggregate.
-            mapping["fields"] = new JsonObject { ["keyword"] = new JsonObject { ["type"] = "keyword", ["ignore_above"] = MaxKeywordLength } };
+            mapping["fields"] = new JsonObject
+            {
+                ["keyword"] = new JsonObject { ["type"] = "keyword", ["ignore_above"] = MaxKeywordLength },
+            };
         }
         else if (type != "binary" && schema.Default is { } value)
         {

@@ -13,7 +13,9 @@ internal sealed class OperationFactory
     /// <summary>In the list of timestamp fields, an empty name stands for the record's own timestamp.</summary>
     private const string RecordTime = "";
 
-    /// <summary>The maximum length of an id, in bytes. A longer id would make the server refuse the whole request.</summary>
+    /// <summary>
+    /// The maximum length of an id, in bytes. A longer id would make the server refuse the whole request.
+    /// </summary>
     private const int MaxIdLength = 512;
 
     /// <summary>How often the server itself retries an update that conflicts with a concurrent change.</summary>
@@ -57,10 +59,12 @@ internal sealed class OperationFactory
             {
                 SinkKeys.Ignore => null,
                 SinkKeys.Delete when hasKey && record.Key is not null =>
-                    SerializeOperation(record, "delete", target, ConvertKeyToId(record.Key), FindVersion(record), members: null),
+                    SerializeOperation(
+                        record, "delete", target, ConvertKeyToId(record.Key), FindVersion(record), members: null),
                 // Without a key, there is no document to delete: no other record has the same id.
                 SinkKeys.Delete => null,
-                _ => throw new DataException($"The record has no value. {SinkKeys.OnNull} can be '{SinkKeys.Ignore}' or '{SinkKeys.Delete}'."),
+                _ => throw new DataException(
+                    $"The record has no value. {SinkKeys.OnNull} can be '{SinkKeys.Ignore}' or '{SinkKeys.Delete}'."),
             };
         }
 
@@ -112,7 +116,8 @@ internal sealed class OperationFactory
             sbyte or short or int or long => Convert.ToString(key, CultureInfo.InvariantCulture)!,
             null => throw new DataException(
                 $"The record has no key to be the document's id. {SinkKeys.IgnoreKey}=true takes the topic, partition and offset instead."),
-            _ => throw new DataException($"A key that is a {key.GetType().Name} cannot be a document's id: it must be a text or a whole number."),
+            _ => throw new DataException(
+                $"A key that is a {key.GetType().Name} cannot be a document's id: it must be a text or a whole number."),
         };
         if (id.Length == 0)
         {
@@ -127,7 +132,10 @@ internal sealed class OperationFactory
         return id;
     }
 
-    /// <returns>Null if the connector sets no version: documents of data streams are never replaced, and upserts use the server's versions.</returns>
+    /// <returns>
+    /// Null if the connector sets no version: documents of data streams are never replaced, and upserts use the
+    /// server's versions.
+    /// </returns>
     private long? FindVersion(SinkRecord record)
     {
         if (_isStream || _isUpsert)
@@ -196,7 +204,8 @@ internal sealed class OperationFactory
             EndLine();
         }
 
-        return new Operation(record, target, id, IsOnce: version is not null || action == "create", _buffer.WrittenSpan.ToArray());
+        return new Operation(
+            record, target, id, IsOnce: version is not null || action == "create", _buffer.WrittenSpan.ToArray());
     }
 
     private void EndLine()
@@ -228,7 +237,8 @@ internal sealed class OperationFactory
         _json.WriteEndObject();
     }
 
-    private (Schema? Schema, object? Value) FindTimestamp(SinkRecord record, IReadOnlyList<(string Name, Schema? Schema, object? Value)> members)
+    private (Schema? Schema, object? Value) FindTimestamp(
+        SinkRecord record, IReadOnlyList<(string Name, Schema? Schema, object? Value)> members)
     {
         foreach (var field in _timestampFields)
         {

@@ -7,7 +7,8 @@ internal sealed class Targets
     private const int MaxPartLength = 100;
 
     /// <summary>
-    /// Characters that no index name may contain. In a request, some of them select several indices, so a mapping could reach unrelated ones.
+    /// Characters that no index name may contain. In a request, some of them select several indices, so a mapping could
+    /// reach unrelated ones.
     /// </summary>
     private const string ForbiddenCharacters = "\\/*?\"<>| ,#:";
 
@@ -75,13 +76,16 @@ internal sealed class Targets
     }
 
     /// <param name="topic">May contain any string, because a transform can take it from the record.</param>
-    /// <exception cref="ConnectException">The settings map topics to existing resources, but not this topic.</exception>
+    /// <exception cref="ConnectException">
+    /// The settings map topics to existing resources, but not this topic.
+    /// </exception>
     /// <exception cref="DataException">No index can have this name.</exception>
     public string GetTargetName(string topic)
     {
         if (!AreMade)
         {
-            return _existing.GetValueOrDefault(topic) ?? throw new ConnectException($"{SinkKeys.ResourceMap} names nothing for the topic '{topic}'.");
+            return _existing.GetValueOrDefault(topic)
+                ?? throw new ConnectException($"{SinkKeys.ResourceMap} names nothing for the topic '{topic}'.");
         }
 
         var name = topic.ToLowerInvariant();
@@ -92,7 +96,9 @@ internal sealed class Targets
 
         if (_streamPrefix is not null)
         {
-            return _streamPrefix + Shorten(_streamNamespace.Replace(SinkKeys.TopicVariable, name, StringComparison.Ordinal), MaxPartLength);
+            return _streamPrefix
+                + Shorten(
+                    _streamNamespace.Replace(SinkKeys.TopicVariable, name, StringComparison.Ordinal), MaxPartLength);
         }
 
         name = Shorten(name, MaxNameLength);

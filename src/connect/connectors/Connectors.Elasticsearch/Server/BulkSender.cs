@@ -14,7 +14,8 @@ internal sealed class BulkSender(SearchServer server)
 
     /// <returns>The documents that were refused for good. All other operations are done.</returns>
     /// <exception cref="ConnectException">The server fails the operations, even after all retries.</exception>
-    public async Task<IReadOnlyList<RejectedRecord>> SendAsync(IReadOnlyList<Operation> operations, CancellationToken cancellation)
+    public async Task<IReadOnlyList<RejectedRecord>> SendAsync(
+        IReadOnlyList<Operation> operations, CancellationToken cancellation)
     {
         var errors = new List<RejectedRecord>();
         var retries = server.NewTimeout();
@@ -34,7 +35,8 @@ internal sealed class BulkSender(SearchServer server)
     {
         for (var isFirst = true; operations.Count > 0; isFirst = false)
         {
-            var response = await server.SendAsync(HttpMethod.Post, Path, BuildRequestBody(operations), retries, cancellation);
+            var response =
+                await server.SendAsync(HttpMethod.Post, Path, BuildRequestBody(operations), retries, cancellation);
 
             // After the first request, some operations are done.
             if (response.Status == HttpStatusCode.RequestEntityTooLarge && isFirst)
@@ -51,7 +53,10 @@ internal sealed class BulkSender(SearchServer server)
             if (operations.Count > 0)
             {
                 await retries.PauseAsync(
-                    $"{server.Name} cannot write {operations.Count} documents: {reason.TrimEnd('.')}.", null, response.RetryAfter, cancellation);
+                    $"{server.Name} cannot write {operations.Count} documents: {reason.TrimEnd('.')}.",
+                    null,
+                    response.RetryAfter,
+                    cancellation);
             }
         }
     }
@@ -70,7 +75,8 @@ internal sealed class BulkSender(SearchServer server)
     }
 
     /// <returns>The operations to repeat, and why.</returns>
-    private (IReadOnlyList<Operation> Again, string Reason) ClassifyResults(IReadOnlyList<Operation> operations, byte[] body, List<RejectedRecord> errors)
+    private (IReadOnlyList<Operation> Again, string Reason) ClassifyResults(
+        IReadOnlyList<Operation> operations, byte[] body, List<RejectedRecord> errors)
     {
         using var response = ParseResponse(body);
         if (!response.RootElement.GetProperty("errors").GetBoolean())
@@ -81,7 +87,8 @@ internal sealed class BulkSender(SearchServer server)
         var items = response.RootElement.GetProperty("items");
         if (items.GetArrayLength() != operations.Count)
         {
-            throw new ConnectException($"{server.Name} responds to {operations.Count} operations with {items.GetArrayLength()} results.");
+            throw new ConnectException(
+                $"{server.Name} responds to {operations.Count} operations with {items.GetArrayLength()} results.");
         }
 
         var operationsToRetry = new List<Operation>();
@@ -131,7 +138,8 @@ internal sealed class BulkSender(SearchServer server)
         try
         {
             var response = JsonDocument.Parse(body);
-            if (response.RootElement.ValueKind == JsonValueKind.Object && response.RootElement.TryGetProperty("errors", out _))
+            if (response.RootElement.ValueKind == JsonValueKind.Object
+                && response.RootElement.TryGetProperty("errors", out _))
             {
                 return response;
             }
@@ -143,6 +151,7 @@ internal sealed class BulkSender(SearchServer server)
             // Not JSON, so not a bulk response either.
         }
 
-        throw new ConnectException($"{server.Name} does not respond as Elasticsearch and OpenSearch do. Is {SinkKeys.Urls} right?");
+        throw new ConnectException(
+            $"{server.Name} does not respond as Elasticsearch and OpenSearch do. Is {SinkKeys.Urls} right?");
     }
 }

@@ -5,7 +5,8 @@ namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>Creates missing indices and data streams, and maps the fields of records that they lack.</summary>
 /// <param name="reportStatus">Receives a note about an index, for the connector's status.</param>
-internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigValues config, Action<string, string?> reportStatus)
+internal sealed class IndexCatalog(
+    SearchServer server, Targets targets, ConfigValues config, Action<string, string?> reportStatus)
 {
     private const int TemplatePriority = 200;
 
@@ -58,7 +59,10 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
             var template = JsonSerializer.SerializeToUtf8Bytes(
                 new { index_patterns = new[] { target }, priority = TemplatePriority, data_stream = new { } });
             response = await SendAsync(
-                HttpMethod.Put, $"_index_template/{Uri.EscapeDataString(target)}-connector-data-stream-template", template, cancellation);
+                HttpMethod.Put,
+                $"_index_template/{Uri.EscapeDataString(target)}-connector-data-stream-template",
+                template,
+                cancellation);
             if (response.IsSuccess)
             {
                 response = await SendAsync(HttpMethod.Put, path, null, cancellation);
@@ -66,7 +70,8 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
         }
 
         // Another task may have been faster.
-        if (!response.IsSuccess && !response.Reason.Contains("resource_already_exists_exception", StringComparison.Ordinal))
+        if (!response.IsSuccess
+            && !response.Reason.Contains("resource_already_exists_exception", StringComparison.Ordinal))
         {
             throw new ConnectException($"{server.Name} does not create '{target}': {response.Reason}");
         }
@@ -97,7 +102,8 @@ internal sealed class IndexCatalog(SearchServer server, Targets targets, ConfigV
         if (!response.IsSuccess && targets.AreStreams)
         {
             // The stream may have a time of day with the default format, which cannot be changed.
-            response = await SendAsync(HttpMethod.Put, path, new MappingWriter(compactsMaps, formatsTimes: false).Write(schema), cancellation);
+            response = await SendAsync(
+                HttpMethod.Put, path, new MappingWriter(compactsMaps, formatsTimes: false).Write(schema), cancellation);
         }
 
         string? problem = null;

@@ -9,19 +9,22 @@ namespace Milena.Connectors.Elasticsearch;
 internal sealed partial record ItemError(string Type, string Reason)
 {
     /// <summary>
-    /// Words by which an <c>illegal_argument_exception</c> is known to be about its document. The engines also use that type for a missing pipeline,
-    /// an alias without a write index, and more.
+    /// Words by which an <c>illegal_argument_exception</c> is known to be about its document. The engines also use that
+    /// type for a missing pipeline, an alias without a write index, and more.
     /// </summary>
     private static readonly string[] DocumentErrorPhrases =
     [
-        "mapper [", "can't merge", "immense term", "limit of total fields", "limit of mapping depth", "field name", "object field", "docvaluesfield",
+        "mapper [", "can't merge", "immense term", "limit of total fields", "limit of mapping depth", "field name",
+        "object field", "docvaluesfield",
         "failed to parse", "cannot parse", "timestamp field", "document timestamp", "if _id is specified",
     ];
 
     /// <summary>Whether a processor of an ingest pipeline has failed on the document.</summary>
     public bool IsFromProcessor { get; private init; }
 
-    /// <summary>The given version or a newer one already exists, or the document is being changed concurrently.</summary>
+    /// <summary>
+    /// The given version or a newer one already exists, or the document is being changed concurrently.
+    /// </summary>
     public bool IsConflict => Type == "version_conflict_engine_exception";
 
     /// <summary>The document itself is known to be the cause.</summary>
@@ -29,8 +32,10 @@ internal sealed partial record ItemError(string Type, string Reason)
     {
         // A wrong template has this type too, when the server creates the index.
         "mapper_parsing_exception" => !Reason.StartsWith("failed to parse mapping", StringComparison.OrdinalIgnoreCase),
-        "document_parsing_exception" or "strict_dynamic_mapping_exception" or "action_request_validation_exception" => true,
-        "illegal_argument_exception" => IsFromProcessor || DocumentErrorPhrases.Any(words => Reason.Contains(words, StringComparison.OrdinalIgnoreCase)),
+        "document_parsing_exception" or "strict_dynamic_mapping_exception" or "action_request_validation_exception" =>
+            true,
+        "illegal_argument_exception" => IsFromProcessor
+            || DocumentErrorPhrases.Any(words => Reason.Contains(words, StringComparison.OrdinalIgnoreCase)),
         _ => false,
     };
 
@@ -49,7 +54,9 @@ internal sealed partial record ItemError(string Type, string Reason)
         return new ItemError(GetStringOrEmpty(error, "type"), reason) { IsFromProcessor = isFromProcessor };
     }
 
-    /// <returns>The document's version, if the record's offset conflicts with it because the partition lacks a fork; else null.</returns>
+    /// <returns>
+    /// The document's version, if the record's offset conflicts with it because the partition lacks a fork; else null.
+    /// </returns>
     public long? FindVersionOfUnknownFork(SinkRecord record)
     {
         if (!IsConflict)

@@ -51,11 +51,14 @@ internal sealed class SearchServer : IDisposable
             Tls = TlsOf(config),
         };
         _responseTimeout = ToTimeout(config.GetInt(SinkKeys.ReadTimeout), forever: 0);
-        _http = HttpClientFactory.CreateClient(handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
+        _http = HttpClientFactory.CreateClient(
+            handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
         if (config.Find(SinkKeys.User) is { Length: > 0 } user)
         {
             _http.DefaultRequestHeaders.Authorization =
-                new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{config.GetString(SinkKeys.Secret)}")));
+                new AuthenticationHeaderValue(
+                    "Basic",
+                    Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{config.GetString(SinkKeys.Secret)}")));
         }
     }
 
@@ -80,14 +83,18 @@ internal sealed class SearchServer : IDisposable
                 ClientCertificateContext = certificates.Identity,
                 EnabledSslProtocols = options.Protocols,
                 CipherSuitesPolicy = ClientTls.SuitesOf(options),
-                CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
+                CertificateChainPolicy = certificates.Trusted is null
+                    ? null
+                    : PeerCertificate.PolicyFor(certificates.Trusted),
                 RemoteCertificateValidationCallback = IsServerTrusted,
             };
 
-            bool IsServerTrusted(object connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+            bool IsServerTrusted(
+                object connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
             {
                 var host = options.CheckHostName ? ((SslStream)connection).TargetHostName : null;
-                return PeerCertificate.WhyRefused(certificate as X509Certificate2, chain, errors, certificates.Trusted, host) is null;
+                return PeerCertificate.WhyRefused(
+                    certificate as X509Certificate2, chain, errors, certificates.Trusted, host) is null;
             }
         }
         catch (Exception e) when (e is FormatException or PlatformNotSupportedException)
@@ -103,7 +110,8 @@ internal sealed class SearchServer : IDisposable
     /// <param name="path">Without a slash at its beginning.</param>
     /// <param name="body">JSON, or lines of it; empty for none.</param>
     /// <exception cref="ConnectException">The retries are used up, or the user is not authorized.</exception>
-    public async Task<Response> SendAsync(HttpMethod method, string path, ReadOnlyMemory<byte> body, RetryBudget retries,
+    public async Task<Response> SendAsync(
+        HttpMethod method, string path, ReadOnlyMemory<byte> body, RetryBudget retries,
         CancellationToken cancellation)
     {
         while (true)
@@ -118,7 +126,8 @@ internal sealed class SearchServer : IDisposable
                 var response = await SendOnceAsync(method, new Uri(_urls[current], path), body, cancellation);
                 if (response.Status == HttpStatusCode.Unauthorized)
                 {
-                    throw new ConnectException($"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {response.Reason}");
+                    throw new ConnectException(
+                        $"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {response.Reason}");
                 }
 
                 if (response.Status == HttpStatusCode.Forbidden)
@@ -171,9 +180,11 @@ internal sealed class SearchServer : IDisposable
 
     private string FormatAddress(int index) => _urls[index].ToString().TrimEnd('/');
 
-    private static TimeSpan ToTimeout(int ms, int forever) => ms == forever ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(ms);
+    private static TimeSpan ToTimeout(int ms, int forever) =>
+        ms == forever ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(ms);
 
-    private async Task<Response> SendOnceAsync(HttpMethod method, Uri url, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    private async Task<Response> SendOnceAsync(
+        HttpMethod method, Uri url, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(_responseTimeout);
@@ -209,7 +220,8 @@ internal sealed class SearchServer : IDisposable
     }
 
     /// <summary>
-    /// The reason of an error. The engines send <c>{"error":{"type":…,"reason":…}}</c>; a proxy in front of them may send anything.
+    /// The reason of an error. The engines send <c>{"error":{"type":…,"reason":…}}</c>; a proxy in front of them may
+    /// send anything.
     /// </summary>
     private static string ParseErrorReason(HttpStatusCode status, byte[] response)
     {

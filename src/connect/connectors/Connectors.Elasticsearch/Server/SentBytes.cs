@@ -2,7 +2,10 @@ using System.Net;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>A request body that reports each part sent, so that a slow connection is not mistaken for a server that does not respond.</summary>
+/// <summary>
+/// A request body that reports each part sent, so that a slow connection is not mistaken for a server that does not
+/// respond.
+/// </summary>
 internal sealed class SentBytes(ReadOnlyMemory<byte> bytes, Action partSent) : HttpContent
 {
     private const int MaxPartLength = 64 * 1024;
@@ -10,11 +13,13 @@ internal sealed class SentBytes(ReadOnlyMemory<byte> bytes, Action partSent) : H
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
         SerializeToStreamAsync(stream, context, CancellationToken.None);
 
-    protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
+    protected override async Task SerializeToStreamAsync(
+        Stream stream, TransportContext? context, CancellationToken cancellationToken)
     {
         for (var position = 0; position < bytes.Length; position += MaxPartLength)
         {
-            await stream.WriteAsync(bytes.Slice(position, Math.Min(MaxPartLength, bytes.Length - position)), cancellationToken);
+            await stream.WriteAsync(
+                bytes.Slice(position, Math.Min(MaxPartLength, bytes.Length - position)), cancellationToken);
             partSent();
         }
     }

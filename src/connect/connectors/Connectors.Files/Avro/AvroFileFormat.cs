@@ -121,7 +121,9 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
             }
         }
 
-        /// <summary>Counts the rest of the block as bad records. Values have no lengths, so none can be found behind a bad one.</summary>
+        /// <summary>
+        /// Counts the rest of the block as bad records. Values have no lengths, so none can be found behind a bad one.
+        /// </summary>
         private void RejectRestOfBlock(DataException cause)
         {
             var error = new DataException($"{file.Name}, record {_recordNumber + 1}: {cause.Message}", cause);

@@ -1,6 +1,9 @@
 namespace Milena.Connectors.Files;
 
-/// <summary>Translates backslash escapes in quoted cells to RFC 4180: an escaped quote becomes two quotes, and two backslashes become one.</summary>
+/// <summary>
+/// Translates backslash escapes in quoted cells to RFC 4180: an escaped quote becomes two quotes, and two backslashes
+/// become one.
+/// </summary>
 internal sealed class BackslashStream(Stream inner, byte escape, byte quote) : FilterStream(inner)
 {
     private readonly byte[] _input = new byte[32 << 10];

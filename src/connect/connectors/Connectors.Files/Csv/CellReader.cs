@@ -43,7 +43,8 @@ internal sealed class CellReader(DateNotations dates)
             (_, SchemaType.Int16) => CreateIntegerParser(sign, short.MinValue, short.MaxValue, number => (short)number),
             (_, SchemaType.Int32) => CreateIntegerParser(sign, int.MinValue, int.MaxValue, number => (int)number),
             (_, SchemaType.Int64) => CreateIntegerParser(sign, long.MinValue, long.MaxValue, number => number),
-            (_, SchemaType.Float32) => CreateFloatParser(sign, number => float.IsFinite((float)number) ? (float)number : null),
+            (_, SchemaType.Float32) =>
+                CreateFloatParser(sign, number => float.IsFinite((float)number) ? (float)number : null),
             (_, SchemaType.Float64) => CreateFloatParser(sign, number => number),
             _ => throw new DataException($"The field '{field.Name}' is {schema}, and no cell can have such a value."),
         };
@@ -139,22 +140,23 @@ internal sealed class CellReader(DateNotations dates)
         return isKnown;
     }
 
-    private static TryRead CreateIntegerParser(char sign, long min, long max, Func<long, object> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
-    {
-        value = null;
-        if (!TryParseInteger(NumberNotation.NormalizeMinus(cell), sign, out var number))
+    private static TryRead CreateIntegerParser(char sign, long min, long max, Func<long, object> convert) =>
+        (ReadOnlySpan<byte> cell, out object? value) =>
         {
-            return false;
-        }
+            value = null;
+            if (!TryParseInteger(NumberNotation.NormalizeMinus(cell), sign, out var number))
+            {
+                return false;
+            }
 
-        if (number < min || number > max)
-        {
-            return false;
-        }
+            if (number < min || number > max)
+            {
+                return false;
+            }
 
-        value = convert(number);
-        return true;
-    };
+            value = convert(number);
+            return true;
+        };
 
     private static bool TryParseInteger(ReadOnlySpan<byte> cell, char sign, out long number)
     {
@@ -170,12 +172,13 @@ internal sealed class CellReader(DateNotations dates)
     }
 
     /// <param name="convert">Returns null for a number beyond the range of the type.</param>
-    private static TryRead CreateFloatParser(char sign, Func<double, object?> convert) => (ReadOnlySpan<byte> cell, out object? value) =>
-    {
-        var isNumber = NumberNotation.TryParse(NumberNotation.NormalizeMinus(cell), sign, out var number);
-        value = convert(number);
-        return isNumber && value is not null;
-    };
+    private static TryRead CreateFloatParser(char sign, Func<double, object?> convert) =>
+        (ReadOnlySpan<byte> cell, out object? value) =>
+        {
+            var isNumber = NumberNotation.TryParse(NumberNotation.NormalizeMinus(cell), sign, out var number);
+            value = convert(number);
+            return isNumber && value is not null;
+        };
 
     private static TryRead CreateDecimalParser(char sign, int scale) => (ReadOnlySpan<byte> cell, out object? value) =>
     {
@@ -189,7 +192,8 @@ internal sealed class CellReader(DateNotations dates)
         }
 
         // Digits beyond the schema's scale must be zeros: rounding would lose data.
-        if (number.Scale > scale && !BigInteger.Remainder(number.Unscaled, BigInteger.Pow(10, number.Scale - scale)).IsZero)
+        if (number.Scale > scale
+            && !BigInteger.Remainder(number.Unscaled, BigInteger.Pow(10, number.Scale - scale)).IsZero)
         {
             return false;
         }

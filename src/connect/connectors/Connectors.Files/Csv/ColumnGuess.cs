@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Collects which types and formats fit the cells of one column. <see cref="ColumnTypes"/> chooses the column's type from this.</summary>
+/// <summary>
+/// Collects which types and formats fit the cells of one column. <see cref="ColumnTypes"/> chooses the column's type
+/// from this.
+/// </summary>
 internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 {
     private const int MaxValueLength = 48;
@@ -29,7 +32,9 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// <summary>Which lengths the whole numbers of the column have: bit N is set if one has the length N.</summary>
     private ulong _lengths;
 
-    /// <summary>The first number in a spreadsheet's short form, such as 4.00638E+12, and how many digits it has in full.</summary>
+    /// <summary>
+    /// The first number in a spreadsheet's short form, such as 4.00638E+12, and how many digits it has in full.
+    /// </summary>
     private (Example Cell, int Digits)? _shortened;
 
     /// <summary>Whether some number is neither whole nor shortened.</summary>
@@ -62,7 +67,9 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// <summary>The first whole number with a minus behind it.</summary>
     public Example? TrailingMinus { get; private set; }
 
-    /// <summary>A cell such as 4.00638E+12 among whole numbers of that length: a code that a spreadsheet has rounded.</summary>
+    /// <summary>
+    /// A cell such as 4.00638E+12 among whole numbers of that length: a code that a spreadsheet has rounded.
+    /// </summary>
     public Example? Rounded
     {
         get
@@ -77,10 +84,15 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
         }
     }
 
-    /// <summary>A cell such as 2310009E13 in a column with only such cells and whole numbers. No program writes numbers that way.</summary>
+    /// <summary>
+    /// A cell such as 2310009E13 in a column with only such cells and whole numbers. No program writes numbers that
+    /// way.
+    /// </summary>
     public Example? Code => _hasOtherThanCodes ? null : _code;
 
-    /// <summary>The first boolean in another letter case, or word for a missing value that differs from the one before it.</summary>
+    /// <summary>
+    /// The first boolean in another letter case, or word for a missing value that differs from the one before it.
+    /// </summary>
     public Example? OtherWord { get; private set; }
 
     public DateStyle DateStyle { get; } = new();
@@ -130,7 +142,8 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 
     /// <param name="order">The order that other columns show; null if none does.</param>
     /// <returns>Null if the column has no dates, or if day and month are unclear.</returns>
-    public DateNotation? FindDateFormat(DateOrder? order) => CanInferFormat(Dates) ? spellings.Choose(_dateFormats, order) : null;
+    public DateNotation? FindDateFormat(DateOrder? order) =>
+        CanInferFormat(Dates) ? spellings.Choose(_dateFormats, order) : null;
 
     /// <param name="point">The decimal sign; null for either.</param>
     public bool HasFractions(char? point)
@@ -146,7 +159,10 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 
     public NumberStyle StyleOf(char point) => point == ',' ? _commaStyle : _pointStyle;
 
-    /// <summary>Whether a cell is a word for a missing value, such as NULL. In a column of numbers, dates or booleans it is read as null.</summary>
+    /// <summary>
+    /// Whether a cell is a word for a missing value, such as NULL. In a column of numbers, dates or booleans it is read
+    /// as null.
+    /// </summary>
     public static bool IsNullMarker(ReadOnlySpan<byte> cell)
     {
         if (cell is [(byte)':'])
@@ -174,7 +190,9 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
         return value || Ascii.EqualsIgnoreCase(cell, "false"u8);
     }
 
-    /// <summary>Whether the column has only numbers, dates or booleans, and the cell is one more of that kind.</summary>
+    /// <summary>
+    /// Whether the column has only numbers, dates or booleans, and the cell is one more of that kind.
+    /// </summary>
     public bool Fits(ReadOnlySpan<byte> cell)
     {
         var other = new ColumnGuess(spellings, rules);
@@ -230,9 +248,11 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     }
 
     /// <summary>
-    /// Whether enough cells are of one kind to infer their format. Since the second edition of the rules, a few bad cells do not prevent that.
+    /// Whether enough cells are of one kind to infer their format. Since the second edition of the rules, a few bad
+    /// cells do not prevent that.
     /// </summary>
-    private bool CanInferFormat(Tally tally) => rules == ReadingRules.First ? tally.IsAll : tally is { IsMajority: true, IsUniform: true };
+    private bool CanInferFormat(Tally tally) =>
+        rules == ReadingRules.First ? tally.IsAll : tally is { IsMajority: true, IsUniform: true };
 
     /// <param name="word">At most five letters long, so that different spellings have different hashes.</param>
     private void AddWord(ref FormatChoice choice, ReadOnlySpan<byte> word, long line)

@@ -2,17 +2,21 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Finds the column of each field of the user's schema: by name, or by position if the names do not help.</summary>
+/// <summary>
+/// Finds the column of each field of the user's schema: by name, or by position if the names do not help.
+/// </summary>
 internal static class ColumnMatch
 {
     /// <param name="doubts">Receives the notices.</param>
     /// <returns>The fields that have a column.</returns>
     /// <exception cref="DataException">A required field has none.</exception>
-    public static List<(Field Field, CsvColumn Column)> Find(OpenedFile file, CsvTable table, Schema value, bool isCaseSensitive, List<string> doubts)
+    public static List<(Field Field, CsvColumn Column)> Find(
+        OpenedFile file, CsvTable table, Schema value, bool isCaseSensitive, List<string> doubts)
     {
         var comparison = isCaseSensitive ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase;
         var namedColumns = table.FirstRow > 0 ? table.Columns : [];
-        var matches = value.Fields.Select(field => namedColumns.FirstOrDefault(column => column.Name.Equals(field.Name, comparison))).ToList();
+        var matches = value.Fields.Select(
+            field => namedColumns.FirstOrDefault(column => column.Name.Equals(field.Name, comparison))).ToList();
         var hasSameNames = matches.Any(column => column is not null);
         if (!isCaseSensitive && file.Rules != ReadingRules.First)
         {
@@ -29,26 +33,34 @@ internal static class ColumnMatch
             matches = inOrder;
             if (table.Fillers.Header.Length > 0)
             {
-                doubts.Add($"The header has other names than {SchemaConfig.Value}, so the columns {FormatNames(matches.OfType<CsvColumn>())} "
-                    + "are taken in the order of its fields.");
+                doubts.Add(
+                    $"The header has other names than {SchemaConfig.Value}, so the columns {FormatNames(matches.OfType<CsvColumn>())} "
+                        + "are taken in the order of its fields.");
             }
         }
 
         var missing = value.Fields.Where((_, i) => matches[i] is null).ToList();
         if (missing.FirstOrDefault(field => field.Schema is { IsOptional: false, Default: null }) is { } required)
         {
-            throw new DataException($"{file.Name} has no column '{required.Name}', which {SchemaConfig.Value} requires. "
-                + $"It has {string.Join(", ", table.Columns.Select(column => column.Name))}.");
+            throw new DataException(
+                $"{file.Name} has no column '{required.Name}', which {SchemaConfig.Value} requires. "
+                    + $"It has {string.Join(", ", table.Columns.Select(column => column.Name))}.");
         }
 
         var unused = table.Columns.Where(column => !matches.Contains(column)).ToList();
         if (missing.Count > 0 && unused.Count > 0)
         {
-            doubts.Add($"No column is named {FieldNames.List([.. missing.Select(field => field.Name)])}, so no record has a value there, "
-                + $"and {FormatNames(unused)} is not read. Use the same names in the header and in {SchemaConfig.Value}.");
+            doubts.Add(
+                $"No column is named {FieldNames.List([.. missing.Select(field => field.Name)])}, so no record has a value there, "
+                    + $"and {FormatNames(unused)} is not read. Use the same names in the header and in {SchemaConfig.Value}.");
         }
 
-        return [.. value.Fields.Zip(matches).Where(pair => pair.Second is not null).Select(pair => (pair.First, pair.Second!))];
+        return
+        [
+            .. value.Fields.Zip(matches)
+                .Where(pair => pair.Second is not null)
+                .Select(pair => (pair.First, pair.Second!)),
+        ];
     }
 
     private static CsvColumn? FindOnlySimilarColumn(IEnumerable<CsvColumn?> columns, string name)
@@ -57,5 +69,6 @@ internal static class ColumnMatch
         return candidates.Count == 1 ? candidates[0] : null;
     }
 
-    private static string FormatNames(IEnumerable<CsvColumn> columns) => FieldNames.List([.. columns.Select(column => column.Name)]);
+    private static string FormatNames(IEnumerable<CsvColumn> columns) =>
+        FieldNames.List([.. columns.Select(column => column.Name)]);
 }

@@ -14,29 +14,41 @@ internal enum CellKind
 
 /// <summary>How the cells of a column are read.</summary>
 /// <param name="Point">The decimal sign of a column of numbers.</param>
-/// <param name="Spelling">The format of a column of dates or times; null if each cell must be unambiguous by itself.</param>
-/// <param name="Doubt">A notice that the type is only a guess, without the column's name at its start; null if the type is certain.</param>
+/// <param name="Spelling">
+/// The format of a column of dates or times; null if each cell must be unambiguous by itself.
+/// </param>
+/// <param name="Doubt">
+/// A notice that the type is only a guess, without the column's name at its start; null if the type is certain.
+/// </param>
 internal sealed record CellType(CellKind Kind, char Point = '.', DateNotation? Spelling = null, string? Doubt = null)
 {
     public static readonly CellType Text = new(CellKind.Text);
 }
 
 /// <summary>
-/// Decides how each column of a file is read. If a column does not show its decimal sign or its order of day and month, the other columns decide.
+/// Decides how each column of a file is read. If a column does not show its decimal sign or its order of day and month,
+/// the other columns decide.
 /// </summary>
 /// <param name="typed">The columns to which the user's schema gives another type than text.</param>
 internal sealed class ColumnTypes(
     CsvTable table, IReadOnlyList<CsvColumn> typed, CsvSettings settings, SchemaSettings schemas, ReadingRules rules)
 {
-    // The decimal sign of the file: the user's setting, or else the sign on which all columns of numbers agree. Columns of text are not asked,
-    // because '1,2' in them may be a list.
+    // The decimal sign of the file: the user's setting, or else the sign on which all columns of numbers agree. Columns
+    // of text are not asked, because '1,2' in them may be a list.
     private readonly char? _point =
-        settings.Point ?? FindUnanimousValue(table.Columns.Where(column => column.Cells.Numbers.IsAll).Union(typed).Select(column => column.Cells.Point));
+        settings.Point
+            ?? FindUnanimousValue(
+                table.Columns.Where(column => column.Cells.Numbers.IsAll)
+                    .Union(typed)
+                    .Select(column => column.Cells.Point));
 
     private readonly DateOrder? _order =
-        FindUnanimousValue(table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typed).Select(column => column.Cells.Order));
+        FindUnanimousValue(
+            table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typed).Select(column => column.Cells.Order));
 
-    /// <summary>The type of a column that no schema describes. It stays a text unless all of its cells have one other type.</summary>
+    /// <summary>
+    /// The type of a column that no schema describes. It stays a text unless all of its cells have one other type.
+    /// </summary>
     public CellType InferType(ColumnGuess cells)
     {
         if (schemas.Types == FieldTypes.None)
@@ -78,14 +90,20 @@ internal sealed class ColumnTypes(
             return InferDateType(cells) is { Spelling: not null } dates ? dates : new CellType(CellKind.Date);
         }
 
-        var isWhole = field is { Name: not LogicalTypes.Time, Type: SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64 };
-        if (!isWhole && field.Name != LogicalTypes.Decimal && field.Type is not (SchemaType.Float32 or SchemaType.Float64))
+        var isWhole = field is
+        {
+            Name: not LogicalTypes.Time, Type: SchemaType.Int8 or SchemaType.Int16
+            or SchemaType.Int32 or SchemaType.Int64
+        };
+        if (!isWhole
+            && field.Name != LogicalTypes.Decimal
+            && field.Type is not (SchemaType.Float32 or SchemaType.Float64))
         {
             return CellType.Text;
         }
 
-        // Files with semicolons usually have a decimal comma. Assume one if the field's type agrees: 1,250 in a field with decimals, or 1.250 in a
-        // field of whole numbers.
+        // Files with semicolons usually have a decimal comma. Assume one if the field's type agrees: 1,250 in a field
+        // with decimals, or 1.250 in a field of whole numbers.
         var typeSuggestsComma = cells.Ambiguous is { } number && number.Text.Contains(',') != isWhole;
         var prefersComma = rules != ReadingRules.First && table.Dialect.Separator == ';' && typeSuggestsComma;
         var defaultSign = prefersComma ? ',' : '.';
@@ -93,7 +111,8 @@ internal sealed class ColumnTypes(
         return new CellType(CellKind.Number, sign, Doubt: FindNumberWarning(cells, sign));
     }
 
-    private static CellType KeepAsText(string reason) => CellType.Text with { Doubt = $"stays as it is written: {reason}." };
+    private static CellType KeepAsText(string reason) =>
+        CellType.Text with { Doubt = $"stays as it is written: {reason}." };
 
     private static T? FindUnanimousValue<T>(IEnumerable<T?> values)
         where T : struct
@@ -113,7 +132,8 @@ internal sealed class ColumnTypes(
             CellKind.Boolean => ("booleans", null),
             CellKind.Whole or CellKind.Number => ("numbers", cells.StyleOf(type.Point).Irregular),
             CellKind.Date => ("dates", cells.DateStyle.Irregular),
-            _ when schemas.Types != FieldTypes.Plain && cells.DateStyle.Precise is { } precise => ("milliseconds in UTC", precise),
+            _ when schemas.Types != FieldTypes.Plain && cells.DateStyle.Precise is { } precise =>
+                ("milliseconds in UTC", precise),
             _ => ("times in UTC", cells.DateStyle.Irregular),
         };
         var lost = cell ?? cells.OtherWord;
@@ -134,7 +154,8 @@ internal sealed class ColumnTypes(
 
         if (rules != ReadingRules.First && cells.Rounded is { } rounded)
         {
-            return KeepAsText($"{rounded} may be a code that a spreadsheet has rounded. Restore its digits, or set the type in {SchemaConfig.Value}");
+            return KeepAsText(
+                $"{rounded} may be a code that a spreadsheet has rounded. Restore its digits, or set the type in {SchemaConfig.Value}");
         }
 
         if (rules >= ReadingRules.Third && cells.Code is { } code)
@@ -148,13 +169,15 @@ internal sealed class ColumnTypes(
         if (cells.HasSpaces && !hasFractions)
         {
             // Digits in groups stay text, because company, account and telephone numbers are written that way too.
-            return KeepAsText($"groups of digits such as {cells.Formatted} may be codes or whole numbers. {SchemaConfig.Value} decides");
+            return KeepAsText(
+                $"groups of digits such as {cells.Formatted} may be codes or whole numbers. {SchemaConfig.Value} decides");
         }
 
         if (sign is null)
         {
-            return KeepAsText($"no cell shows whether the decimal sign is a point or a comma, for {cells.Ambiguous ?? cells.Formatted}. "
-                + $"{CsvConfig.Point} decides");
+            return KeepAsText(
+                $"no cell shows whether the decimal sign is a point or a comma, for {cells.Ambiguous ?? cells.Formatted}. "
+                    + $"{CsvConfig.Point} decides");
         }
 
         var kind = hasFractions ? CellKind.Number : CellKind.Whole;
@@ -182,7 +205,8 @@ internal sealed class ColumnTypes(
     {
         if (cells.FindDateFormat(_order) is not { } spelling)
         {
-            return KeepAsText($"day and month are unclear in {cells.First}. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy");
+            return KeepAsText(
+                $"day and month are unclear in {cells.First}. {SchemaConfig.DateFormats} decides, such as dd/MM/yyyy");
         }
 
         string? warning = null;

@@ -82,7 +82,12 @@ internal static class CsvConfig
             Group = Group,
             FindProblem = MustBeFalse,
         },
-        new(Verify, ConfigType.Boolean, "Has no effect.") { Default = "true", Importance = ConfigImportance.Low, Group = Group },
+        new(Verify, ConfigType.Boolean, "Has no effect.")
+        {
+            Default = "true",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+        },
         new(Nulls, ConfigType.String, "Which empty cells of text columns are null, and not empty texts.")
         {
             Default = "NEITHER",
@@ -122,7 +127,8 @@ internal static class CsvConfig
     {
         @"\t" or "TAB" or "tab" => '\t',
         [var character] when !char.IsAsciiDigit(character) => character,
-        _ when byte.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) && number < 128 => (char)number,
+        _ when byte.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) && number < 128 =>
+            (char)number,
         _ => null,
     };
 
@@ -136,7 +142,8 @@ internal static class CsvConfig
         ParseCharacter((string)value) is null ? NoAscii : null;
 
     /// <summary>Separators and quotes must be ASCII, because the CSV parser compares single bytes.</summary>
-    private static string? FindAsciiProblem(object value) => ParseCharacter((string)value) is < (char)128 ? null : NoAscii;
+    private static string? FindAsciiProblem(object value) =>
+        ParseCharacter((string)value) is < (char)128 ? null : NoAscii;
 
     private static string? MustBeFalse(object value) => value is true ? "This is not supported" : null;
 }

@@ -4,14 +4,24 @@ using CsvHelper;
 namespace Milena.Connectors.Files;
 
 /// <summary>How a file is split into rows and cells.</summary>
-/// <param name="Escape">The character that escapes a quote in a quoted cell; 0 if quotes are only escaped by doubling them.</param>
+/// <param name="Escape">
+/// The character that escapes a quote in a quoted cell; 0 if quotes are only escaped by doubling them.
+/// </param>
 /// <param name="HasLineBreaks">
-/// Whether quoted cells may contain line breaks. False for a file with an unclosed quote, which would swallow the rest of the file.
+/// Whether quoted cells may contain line breaks. False for a file with an unclosed quote, which would swallow the rest
+/// of the file.
 /// </param>
 /// <param name="SkippedLines">How many lines stand before the first row.</param>
 /// <param name="LineEnd">The character that ends those lines.</param>
 internal sealed record CsvDialect(
-    Encoding Encoding, char Separator, char Quote, char Escape, bool HasQuotes, bool HasLineBreaks, bool TrimsSpaces, int SkippedLines,
+    Encoding Encoding,
+    char Separator,
+    char Quote,
+    char Escape,
+    bool HasQuotes,
+    bool HasLineBreaks,
+    bool TrimsSpaces,
+    int SkippedLines,
     char LineEnd)
 {
     /// <summary>The longest row, in bytes.</summary>

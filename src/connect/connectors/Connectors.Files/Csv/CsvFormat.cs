@@ -34,7 +34,8 @@ internal sealed class CsvFormat(CsvSettings settings, SchemaSettings schemas, bo
             }
             catch (DataException e) when (warnings is not null)
             {
-                // This error replaces the file's notices in the status. Add them to its message, because a wrong guess may have caused it.
+                // This error replaces the file's notices in the status. Add them to its message, because a wrong guess
+                // may have caused it.
                 throw new DataException($"{e.Message} {warnings}", e);
             }
         }

@@ -7,18 +7,22 @@ namespace Milena.Connectors.Files;
 /// <param name="Names">One for each column; empty for a column without a name.</param>
 /// <param name="HasNames">Whether the file has a header.</param>
 /// <param name="Warnings">Notices about the guesses that were made.</param>
-internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Names, bool HasNames, IReadOnlyList<string> Warnings)
+internal sealed partial record CsvHeader(
+    int FirstRow, IReadOnlyList<string> Names, bool HasNames, IReadOnlyList<string> Warnings)
 {
     private const int MaxTitles = 50;
 
     /// <summary>
-    /// A title is a row above the header, such as the name of a report. If a title has nearly as many filled cells as the table, it looks like the
-    /// header. The real header is then searched for in at most this many rows below it.
+    /// A title is a row above the header, such as the name of a report. If a title has nearly as many filled cells as
+    /// the table, it looks like the header. The real header is then searched for in at most this many rows below it.
     /// </summary>
     private const int MaxWideTitles = 5;
 
-    /// <param name="begun">The guess that an earlier run stored in the offset; null for a new file. Only the user's settings override it.</param>
-    public static CsvHeader Find(CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules, TableStart? begun)
+    /// <param name="begun">
+    /// The guess that an earlier run stored in the offset; null for a new file. Only the user's settings override it.
+    /// </param>
+    public static CsvHeader Find(
+        CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules, TableStart? begun)
     {
         var rows = sample.Rows;
         var first = settings.HasHeader == false ? 0 : CountTitles(sample, settings);
@@ -78,7 +82,8 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         return new CsvHeader(first + 1, names, HasNames: true, warnings);
     }
 
-    private static List<string> ReadColumnNames(CsvSample sample, int headerRow, ReadingRules rules, List<string> warnings)
+    private static List<string> ReadColumnNames(
+        CsvSample sample, int headerRow, ReadingRules rules, List<string> warnings)
     {
         var names = sample.Rows[headerRow].Select(name => Spaces().Replace(name, " ")).ToList();
         var dataRows = sample.Rows.Skip(headerRow + 1).Where(row => CountFilledCells(row) > 0).ToList();
@@ -87,8 +92,9 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         if (lacksOneName && (rules == ReadingRules.First || HaveRowNames(sample, dataRows)))
         {
             names.Insert(0, "");
-            warnings.Add("Its rows have more cells than the header. The first cell is taken for the row's name, as R writes tables, "
-                + "and the header for the cells behind it. Give every column a name if that is wrong.");
+            warnings.Add(
+                "Its rows have more cells than the header. The first cell is taken for the row's name, as R writes tables, "
+                    + "and the header for the cells behind it. Give every column a name if that is wrong.");
         }
 
         while (rules == ReadingRules.First && names.Count < sample.Width)
@@ -99,19 +105,29 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         return names;
     }
 
-    /// <summary>Counts the rows above the table: empty rows, and titles that fill at most half as many cells as a usual row.</summary>
+    /// <summary>
+    /// Counts the rows above the table: empty rows, and titles that fill at most half as many cells as a usual row.
+    /// </summary>
     private static int CountTitles(CsvSample sample, CsvSettings settings)
     {
         var rows = sample.Rows;
-        var filled = rows.Where(row => row.Length == sample.Width).Select(CountFilledCells).Where(count => count > 0).Order().ToList();
+        var filled = rows.Where(row => row.Length == sample.Width)
+            .Select(CountFilledCells)
+            .Where(count => count > 0)
+            .Order()
+            .ToList();
         var median = filled.Count == 0 ? 0 : filled[filled.Count / 2];
         var titles = rows.Take(MaxTitles).TakeWhile(row => CountFilledCells(row) == 0 || IsTitle(row)).Count();
         return titles == MaxTitles ? 0 : titles;
 
-        bool IsTitle(string[] row) => settings.SkippedLines is null && median >= 2 && CountFilledCells(row) * 2 <= median;
+        bool IsTitle(string[] row) =>
+            settings.SkippedLines is null && median >= 2 && CountFilledCells(row) * 2 <= median;
     }
 
-    /// <summary>Corrects the result of <see cref="CountTitles"/>, which only counts filled cells, by looking at what the cells contain.</summary>
+    /// <summary>
+    /// Corrects the result of <see cref="CountTitles"/>, which only counts filled cells, by looking at what the cells
+    /// contain.
+    /// </summary>
     /// <param name="isHeaderGiven">Whether the user has said that the first row has names.</param>
     private static int CorrectTitleCount(CsvSample sample, int first, HeaderGuess guess, bool isHeaderGiven)
     {
@@ -151,7 +167,8 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
         var followsEmptyRow = CountFilledCells(rows[wider - 1]) == 0;
         return followsEmptyRow || guess.IsDateline(firstRow);
 
-        // The first row may be a header that leaves a column without a name. Like a title, it then has fewer filled cells than the rows below.
+        // The first row may be a header that leaves a column without a name. Like a title, it then has fewer filled
+        // cells than the rows below.
         bool HasUnnamedColumn()
         {
             if (guess.IsDateline(firstRow) || guess.HasKnownNames(widerRow))
@@ -194,8 +211,9 @@ internal sealed partial record CsvHeader(int FirstRow, IReadOnlyList<string> Nam
     }
 
     /// <summary>
-    /// Whether each row begins with a unique row name that has no column in the header, as the language R writes tables. In a comma-separated file
-    /// the names must be quoted, because an unquoted comma in a cell also gives a row an extra cell.
+    /// Whether each row begins with a unique row name that has no column in the header, as the language R writes
+    /// tables. In a comma-separated file the names must be quoted, because an unquoted comma in a cell also gives a row
+    /// an extra cell.
     /// </summary>
     private static bool HaveRowNames(CsvSample sample, List<string[]> rows) =>
         (sample.Dialect.Separator != ',' || sample.QuotesFirstCells)

@@ -92,7 +92,8 @@ internal sealed class CsvRecordReader : RecordReader
         }
     }
 
-    private DataException CreateRowError(string sentence) => new(CsvRows.PrefixWithPosition(_file, _table.Dialect, _reader, sentence));
+    private DataException CreateRowError(string sentence) =>
+        new(CsvRows.PrefixWithPosition(_file, _table.Dialect, _reader, sentence));
 
     private FileRecord CreateRecord(long number)
     {
@@ -105,7 +106,8 @@ internal sealed class CsvRecordReader : RecordReader
             {
                 if (cell.Field.Schema is { IsOptional: false, Default: null })
                 {
-                    throw CreateRowError($"the column '{cell.Field.Name}' is empty, and {SchemaConfig.Value} requires a value.");
+                    throw CreateRowError(
+                        $"the column '{cell.Field.Name}' is empty, and {SchemaConfig.Value} requires a value.");
                 }
 
                 continue;
@@ -120,7 +122,9 @@ internal sealed class CsvRecordReader : RecordReader
             value[cell.Field.Name] = parsed;
         }
 
-        return new FileRecord(number, _reader.RawRecord.Length, _layout.Value, value, _layout.Key, SchemaSettings.ExtractKey(_layout.Key, value),
+        return new FileRecord(
+            number, _reader.RawRecord.Length, _layout.Value, value, _layout.Key,
+            SchemaSettings.ExtractKey(_layout.Key, value),
             ReadTimestamp(value));
     }
 
@@ -136,7 +140,9 @@ internal sealed class CsvRecordReader : RecordReader
         }
     }
 
-    /// <summary>Whether an empty cell is null rather than an empty string. The cells that a short row lacks are null.</summary>
+    /// <summary>
+    /// Whether an empty cell is null rather than an empty string. The cells that a short row lacks are null.
+    /// </summary>
     private bool IsEmptyCellNull(CsvLayout.Cell cell)
     {
         if (!cell.IsText || cell.Index >= _reader.FieldCount)
@@ -153,7 +159,9 @@ internal sealed class CsvRecordReader : RecordReader
         };
     }
 
-    /// <summary>Keeps the quotes of a cell that only begins with one, such as "Big" Joe, and those that are not doubled.</summary>
+    /// <summary>
+    /// Keeps the quotes of a cell that only begins with one, such as "Big" Joe, and those that are not doubled.
+    /// </summary>
     private ReadOnlySpan<byte> RestoreLiteralQuotes(int index, ReadOnlySpan<byte> text)
     {
         var raw = _reader.GetRawSpan(index);

@@ -27,7 +27,9 @@ internal static class CsvRows
         return null;
     }
 
-    /// <summary>Finds the text of a quoted cell whose inner quotes are not doubled, such as <c>"Pipe 3/4" long"</c>.</summary>
+    /// <summary>
+    /// Finds the text of a quoted cell whose inner quotes are not doubled, such as <c>"Pipe 3/4" long"</c>.
+    /// </summary>
     /// <param name="raw">The cell as it is written.</param>
     /// <param name="text">The text between the outer quotes.</param>
     public static bool HasLoneQuote(ReadOnlySpan<byte> raw, char quote, out ReadOnlySpan<byte> text)
@@ -66,7 +68,10 @@ internal static class CsvRows
         return "Put quotes around texts and numbers that contain the separator, or give every column a name.";
     }
 
-    /// <summary>Whether a text in the given quotes was split at a separator: one cell opens the quote, and a later cell closes it.</summary>
+    /// <summary>
+    /// Whether a text in the given quotes was split at a separator: one cell opens the quote, and a later cell closes
+    /// it.
+    /// </summary>
     private static bool HasTextSplitWithin(CsvReader reader, char quote)
     {
         var isOpen = false;

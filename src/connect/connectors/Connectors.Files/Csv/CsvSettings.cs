@@ -5,7 +5,8 @@ using Milena.TextFiles;
 namespace Milena.Connectors.Files;
 
 /// <summary>The user's CSV settings. A setting that is null is guessed for each file.</summary>
-internal sealed record CsvSettings(Encoding? Charset, char? Separator, char Quote, char? Escape, int? SkippedLines, bool? HasHeader, char? Point)
+internal sealed record CsvSettings(
+    Encoding? Charset, char? Separator, char Quote, char? Escape, int? SkippedLines, bool? HasHeader, char? Point)
 {
     public required bool HasQuotes { get; init; }
 
@@ -36,5 +37,6 @@ internal sealed record CsvSettings(Encoding? Charset, char? Separator, char Quot
         };
     }
 
-    private static char? FindCharacter(ConfigValues config, string name) => config.Find(name) is { } text ? CsvConfig.ParseCharacter(text) : null;
+    private static char? FindCharacter(ConfigValues config, string name) =>
+        config.Find(name) is { } text ? CsvConfig.ParseCharacter(text) : null;
 }

@@ -7,14 +7,17 @@ namespace Milena.Connectors.Files;
 /// <param name="Width">How many cells the rows of the table have.</param>
 /// <param name="Share">The share of rows with that many cells.</param>
 /// <param name="QuotesFirstCells">Whether every row begins with a quote.</param>
-internal sealed record CsvSample(CsvDialect Dialect, IReadOnlyList<string[]> Rows, int Width, double Share, bool QuotesFirstCells)
+internal sealed record CsvSample(
+    CsvDialect Dialect, IReadOnlyList<string[]> Rows, int Width, double Share, bool QuotesFirstCells)
 {
     /// <summary>The start of each row as it is written, with its line in the file.</summary>
     public required IReadOnlyList<Example> Starts { get; init; }
 
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <summary>The line number of a row. For a row beyond the sample, the number of the line after the sample's last row.</summary>
+    /// <summary>
+    /// The line number of a row. For a row beyond the sample, the number of the line after the sample's last row.
+    /// </summary>
     public long LineOf(int row)
     {
         if (row < Starts.Count)
@@ -71,7 +74,8 @@ internal static class CsvSniffer
 
         var escape = settings.Escape ?? (HasBackslashEscapes(sample, (byte)settings.Quote) ? '\\' : '\0');
         var dialect = new CsvDialect(
-            encoding, separator ?? ',', settings.Quote, escape, settings.HasQuotes, HasLineBreaks: true, settings.TrimsSpaces, skipped, lineEnd)
+            encoding, separator ?? ',', settings.Quote, escape, settings.HasQuotes, HasLineBreaks: true,
+            settings.TrimsSpaces, skipped, lineEnd)
         {
             HasStrictQuotes = settings.HasStrictQuotes,
         };
@@ -80,7 +84,8 @@ internal static class CsvSniffer
             return SplitSample(dialect, sample, isWhole);
         }
 
-        var splits = Separators.Select(character => SplitSample(dialect with { Separator = character }, sample, isWhole));
+        var splits = Separators.Select(
+            character => SplitSample(dialect with { Separator = character }, sample, isWhole));
         return ChooseBestSplit([.. splits], file.Rules);
     }
 
@@ -90,19 +95,29 @@ internal static class CsvSniffer
         var candidates = splits.Where(split => split.Width > 1).ToList();
         var best = candidates.MaxBy(split => split.Share * (1 - (1d / split.Width))) ?? splits[^1];
 
-        // The commas may be decimal signs. Prefer another certain separator, unless the commas outnumber its cells: a number has at most one.
+        // The commas may be decimal signs. Prefer another certain separator, unless the commas outnumber its cells: a
+        // number has at most one.
         if (best.Dialect.Separator == ',')
         {
-            best = candidates.Find(split => split.Dialect.Separator != ',' && split.Share >= SureShare && best.Width <= split.Width + 1) ?? best;
+            best = candidates.Find(
+                split => split.Dialect.Separator != ',' && split.Share >= SureShare && best.Width <= split.Width + 1)
+                ?? best;
         }
 
         if (rules != ReadingRules.First && best is { Width: > 1, Rows: [[_], ..] })
         {
-            // The first row lacks this separator, so it may belong to the cells: lists such as a|b|c, or one column of numbers such as 3,50.
+            // The first row lacks this separator, so it may belong to the cells: lists such as a|b|c, or one column of
+            // numbers such as 3,50.
             var semicolonSplit = splits[1];
             if (best.Dialect.Separator == ',' && best.Rows.Skip(1).All(IsOneNumber) && semicolonSplit.Width == 1)
             {
-                return semicolonSplit with { Warnings = [$"It is read as one column of numbers with commas in them: {CsvConfig.Separator} decides."] };
+                return semicolonSplit with
+                {
+                    Warnings =
+                    [
+                        $"It is read as one column of numbers with commas in them: {CsvConfig.Separator} decides.",
+                    ],
+                };
             }
 
             best = candidates.Find(split => split.Share == 1) ?? best;
@@ -118,14 +133,16 @@ internal static class CsvSniffer
             + $"and every row also has {DescribeSeparator(alternative)}: {CsvConfig.Separator} decides.";
         return best with { Warnings = [warning] };
 
-        static bool IsOneNumber(string[] row) => row is [] or [""] || NumberNotation.GetShapes(Encoding.UTF8.GetBytes(string.Join(',', row))) != 0;
+        static bool IsOneNumber(string[] row) =>
+            row is [] or [""] || NumberNotation.GetShapes(Encoding.UTF8.GetBytes(string.Join(',', row))) != 0;
 
-        static string DescribeSeparator(CsvSample split) => split.Dialect.Separator == '\t' ? "tabs" : $"'{split.Dialect.Separator}'";
+        static string DescribeSeparator(CsvSample split) =>
+            split.Dialect.Separator == '\t' ? "tabs" : $"'{split.Dialect.Separator}'";
     }
 
     /// <summary>
-    /// The width of the table: the row length that accounts for the most cells. Rows are not simply counted, because titles may outnumber the rows of
-    /// data.
+    /// The width of the table: the row length that accounts for the most cells. Rows are not simply counted, because
+    /// titles may outnumber the rows of data.
     /// </summary>
     private static int GuessTableWidth(IReadOnlyList<string[]> rows)
     {
@@ -187,7 +204,10 @@ internal static class CsvSniffer
         return char.IsAscii(separator) && endsLine ? separator : null;
     }
 
-    /// <summary>Whether backslashes escape quotes. If text follows a backslash and a quote, that quote cannot have ended its cell.</summary>
+    /// <summary>
+    /// Whether backslashes escape quotes. If text follows a backslash and a quote, that quote cannot have ended its
+    /// cell.
+    /// </summary>
     private static bool HasBackslashEscapes(ReadOnlySpan<byte> text, byte quote)
     {
         ReadOnlySpan<byte> escapedQuote = [(byte)'\\', quote];

@@ -11,8 +11,8 @@ internal sealed record CsvColumn(int Index, string Name, ColumnGuess Cells);
 /// <summary>What is known about a file after all of its rows have been examined.</summary>
 /// <param name="FirstRow">How many rows stand before the first row of data.</param>
 /// <param name="Uncounted">
-/// How many rows stand before the row that offsets count as record 1. Unlike <c>FirstRow</c>, it stays the same when the user changes settings, so
-/// that stored offsets remain valid.
+/// How many rows stand before the row that offsets count as record 1. Unlike <c>FirstRow</c>, it stays the same when
+/// the user changes settings, so that stored offsets remain valid.
 /// </param>
 /// <param name="EndRow">The index of the first row behind the data.</param>
 /// <param name="Width">The most cells that a row may have.</param>
@@ -40,12 +40,15 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
     /// <exception cref="DataException">The file is not a table.</exception>
     public CsvTable Examine(CancellationToken cancellation)
     {
-        var encoding = Charsets.ResolveEncoding(file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
+        var encoding = Charsets.ResolveEncoding(
+            file, settings.Charset, CsvConfig.Charset, out var notices, cancellation);
         var sample = CsvSniffer.Find(file, settings, encoding);
         var fields = schemas.Value?.Fields.ToList() ?? [];
-        var header = CsvHeader.Find(sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules, file.Table);
+        var header = CsvHeader.Find(
+            sample, settings, new HeaderGuess(fields, schemas.Dates, file.Rules), file.Rules, file.Table);
         file.Table ??= new TableStart(sample.LineOf(header.FirstRow), header.HasNames);
-        var rows = ScanRows(sample.Dialect, header, cancellation) ?? ScanRows(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
+        var rows = ScanRows(sample.Dialect, header, cancellation)
+            ?? ScanRows(sample.Dialect with { HasLineBreaks = false }, header, cancellation)!;
         List<string> warnings = [.. notices, .. sample.Warnings, .. header.Warnings, .. rows.Warnings];
         var columns = new List<CsvColumn>();
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
@@ -64,10 +67,15 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         }
 
         var uncounted = sample.RowsBefore(file.Table.Line);
-        return new CsvTable(rows.Dialect, header.FirstRow, uncounted, rows.Fillers, rows.End, rows.Guesses.Count, columns, warnings, rows.Problem);
+        return new CsvTable(
+            rows.Dialect, header.FirstRow, uncounted, rows.Fillers, rows.End, rows.Guesses.Count, columns, warnings,
+            rows.Problem);
     }
 
-    /// <returns>Null if an unclosed quote swallows the following lines. The caller then scans again without line breaks in cells.</returns>
+    /// <returns>
+    /// Null if an unclosed quote swallows the following lines. The caller then scans again without line breaks in
+    /// cells.
+    /// </returns>
     private Rows? ScanRows(CsvDialect dialect, CsvHeader header, CancellationToken cancellation)
     {
         var guesses = header.Names.Select(_ => new ColumnGuess(schemas.Dates, file.Rules)).ToList();
@@ -107,7 +115,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 if (malformedReason is { } reason)
                 {
                     malformedReason = null;
-                    var swallowsLines = reason == CsvMalformedReason.UnterminatedQuote || reader.RawRecord.Contains((byte)'\n');
+                    var swallowsLines = reason == CsvMalformedReason.UnterminatedQuote
+                        || reader.RawRecord.Contains((byte)'\n');
                     if (dialect.HasLineBreaks && swallowsLines)
                     {
                         return null;
@@ -157,7 +166,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 end = row + 1;
                 if (lastFilled >= guesses.Count && guesses.Count > 0)
                 {
-                    problem ??= CsvRows.PrefixWithPosition(file, dialect, reader, CsvRows.DescribeExtraCells(reader, guesses.Count));
+                    problem ??= CsvRows.PrefixWithPosition(
+                        file, dialect, reader, CsvRows.DescribeExtraCells(reader, guesses.Count));
                     overlongRows++;
                     continue;
                 }
@@ -180,7 +190,8 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
 
         if (overlongRows > fittingRows && file.Rules != ReadingRules.First)
         {
-            // Most rows have too many cells, so the separator or the header is probably wrong. Refuse the file even if bad records are tolerated:
+            // Most rows have too many cells, so the separator or the header is probably wrong. Refuse the file even if
+            // bad records are tolerated:
             // otherwise it would be moved or deleted as finished, with few of its rows sent.
             throw new DataException(problem!);
         }
@@ -242,5 +253,11 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         return candidate;
     }
 
-    private sealed record Rows(CsvDialect Dialect, FillerRows Fillers, List<ColumnGuess> Guesses, long End, List<string> Warnings, string? Problem);
+    private sealed record Rows(
+        CsvDialect Dialect,
+        FillerRows Fillers,
+        List<ColumnGuess> Guesses,
+        long End,
+        List<string> Warnings,
+        string? Problem);
 }

@@ -11,7 +11,9 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
 {
     private static readonly SearchValues<byte> DashLineCharacters = SearchValues.Create("-=+:| \t,;"u8);
 
-    /// <summary>Whether the row repeats the header, with or without a byte order mark, as happens in concatenated files.</summary>
+    /// <summary>
+    /// Whether the row repeats the header, with or without a byte order mark, as happens in concatenated files.
+    /// </summary>
     public bool IsHeader(CsvReader reader)
     {
         var row = reader.RawRecord;
@@ -25,8 +27,8 @@ internal sealed record FillerRows(byte[] Header, long FirstRow, int Width, Readi
     }
 
     /// <summary>
-    /// Whether the row is a decorative line of dashes. Such a line stands directly below the header or has no separators. In other rows, dashes may
-    /// stand for missing values.
+    /// Whether the row is a decorative line of dashes. Such a line stands directly below the header or has no
+    /// separators. In other rows, dashes may stand for missing values.
     /// </summary>
     /// <param name="row">The index of the reader's row.</param>
     public bool IsDashLine(CsvReader reader, long row)

@@ -6,16 +6,23 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Decides whether a row is the header. Each of its cells is compared with the column below it, and votes for "header" or for "data".
+/// Decides whether a row is the header. Each of its cells is compared with the column below it, and votes for "header"
+/// or for "data".
 /// </summary>
 /// <param name="fields">The fields of the user's schema; empty if there is none.</param>
 internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dates, ReadingRules rules)
 {
-    /// <summary>Common names of columns. If all columns hold text, types cannot distinguish the header from data, but these words can.</summary>
+    /// <summary>
+    /// Common names of columns. If all columns hold text, types cannot distinguish the header from data, but these
+    /// words can.
+    /// </summary>
     private static readonly FrozenSet<string> UsualNames = FrozenSet.Create(
-        "id", "key", "value", "code", "name", "firstname", "lastname", "fullname", "surname", "user", "username", "email", "phone", "address",
-        "street", "zip", "postcode", "city", "state", "region", "country", "company", "customer", "department", "role", "product", "item", "sku",
-        "category", "type", "status", "title", "description", "text", "comment", "url", "date", "amount", "price", "quantity");
+        "id", "key", "value", "code", "name", "firstname", "lastname", "fullname", "surname", "user", "username",
+        "email", "phone", "address",
+        "street", "zip", "postcode", "city", "state", "region", "country", "company", "customer", "department", "role",
+        "product", "item", "sku",
+        "category", "type", "status", "title", "description", "text", "comment", "url", "date", "amount", "price",
+        "quantity");
 
     /// <param name="rows">The first rows of the file.</param>
     /// <param name="at">The index of the row in question.</param>
@@ -46,7 +53,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             return (isHeader, IsUnambiguous: guess.IsUnambiguous && guess.IsHeader == isHeader);
         }
 
-        // A row that has none of the schema's names is data, unless its cells do not fit the schema's types or are all common column names.
+        // A row that has none of the schema's names is data, unless its cells do not fit the schema's types or are all
+        // common column names.
         var violatesSchema = votes.Mismatches.Any(i => i < fields.Count && fields[i].Schema.Type != SchemaType.String);
         var isUnlikelyData = violatesSchema || row.Count(IsUsualName) == filled;
         return (IsHeader: seemsHeader && isUnlikelyData, IsUnambiguous: guess.IsUnambiguous && !guess.IsHeader);
@@ -56,11 +64,13 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     public bool LacksFields(string[] row) => fields.Count > 0 && !row.Any(IsField);
 
     /// <summary>Whether most cells of a row are usual names of columns, or fields of the schema.</summary>
-    public bool HasKnownNames(string[] row) => row.Count(cell => IsUsualName(cell) || IsField(cell)) * 2 > row.Count(cell => cell.Length > 0);
+    public bool HasKnownNames(string[] row) =>
+        row.Count(cell => IsUsualName(cell) || IsField(cell)) * 2 > row.Count(cell => cell.Length > 0);
 
     /// <summary>Whether a row is a word and a date, as reports have above their tables.</summary>
     public bool IsDateline(string[] row) =>
-        row.Where(cell => cell.Length > 0).ToList() is [_, var date] && dates.Match(dates.All, Encoding.UTF8.GetBytes(date)) != 0;
+        row.Where(cell => cell.Length > 0).ToList() is [_, var date]
+        && dates.Match(dates.All, Encoding.UTF8.GetBytes(date)) != 0;
 
     /// <summary>Whether a row has several years, as the headers of statistics do.</summary>
     public static bool HasYears(string[] row) =>
@@ -98,8 +108,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             return (IsHeader: true, IsUnambiguous: votes.Values.Count == 0);
         }
 
-        // Data may contain common column names too. If all cells look like names, they outweigh one vote for data. The result is sure only if some
-        // cell also differs in type from its column.
+        // Data may contain common column names too. If all cells look like names, they outweigh one vote for data. The
+        // result is sure only if some cell also differs in type from its column.
         var nameVotes = headerVotes + votes.UsualNames;
         var isUnanimous = nameVotes == filled && filled > 1 && dataVotes == 1;
         var hasNameMajority = headerVotes > 0 && nameVotes > dataVotes;
@@ -108,7 +118,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             return (IsHeader: true, IsUnambiguous: isUnanimous && headerVotes > 0);
         }
 
-        // Numbers can be column names too, such as the sizes 36, 38, 40. Such numbers are sorted, and are not in the first column.
+        // Numbers can be column names too, such as the sizes 36, 38, 40. Such numbers are sorted, and are not in the
+        // first column.
         var steps = votes.Values.Contains(0) ? null : ComputeSteps(row, votes.Values);
         if (steps is null || !IsMonotonic(steps))
         {
@@ -124,16 +135,23 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
 
         // Even steps count only if at most a quarter of the rows below have them too.
         bool IsUnusuallyEven(List<double> steps) =>
-            IsEven(steps) && votes.Below.Count(other => IsEven(ComputeSteps(other, votes.Values))) * 4 <= votes.Below.Count;
+            IsEven(steps)
+            && votes.Below.Count(other => IsEven(ComputeSteps(other, votes.Values))) * 4 <= votes.Below.Count;
     }
 
-    /// <returns>The differences between the numbers in the given cells; null if one of the cells is no number.</returns>
+    /// <returns>
+    /// The differences between the numbers in the given cells; null if one of the cells is no number.
+    /// </returns>
     private static List<double>? ComputeSteps(string[] row, List<int> cells)
     {
         var numbers = new List<double>();
         foreach (var index in cells)
         {
-            if (!double.TryParse(row.ElementAtOrDefault(index)?.Replace(',', '.'), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+            if (!double.TryParse(
+                row.ElementAtOrDefault(index)?.Replace(',', '.'),
+                NumberStyles.Float,
+                CultureInfo.InvariantCulture,
+                out var number))
             {
                 return null;
             }
@@ -151,8 +169,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     private static bool IsCode(string cell) => cell.Any(char.IsAsciiDigit) && !cell.Any(char.IsLetter);
 
     /// <summary>
-    /// Whether a row is a copy of the header. In concatenated files a copy may begin with a byte order mark. The parser then keeps the quotes of its
-    /// first cell, so that cell is not compared.
+    /// Whether a row is a copy of the header. In concatenated files a copy may begin with a byte order mark. The parser
+    /// then keeps the quotes of its first cell, so that cell is not compared.
     /// </summary>
     private bool IsCopyOfHeader(string[] other, string[] header)
     {
@@ -166,7 +184,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     }
 
     private bool IsField(string cell) => fields.Any(field =>
-        field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase) || (rules != ReadingRules.First && FieldNames.AreAlike(field.Name, cell)));
+        field.Name.Equals(cell, StringComparison.OrdinalIgnoreCase)
+            || (rules != ReadingRules.First && FieldNames.AreAlike(field.Name, cell)));
 
     private Votes CountVotes(string[] row, List<string[]> below)
     {
@@ -185,7 +204,9 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
                 var isWord = text.Any(char.IsLetter) && cell.First is not null && text is not ['#', .., '!' or '?'];
                 AddTextVotes(votes, i, text, isWord, column, others);
             }
-            else if (long.TryParse(text, CultureInfo.InvariantCulture, out var year) && IsYear(year) && !IsYear(column.Least))
+            else if (long.TryParse(text, CultureInfo.InvariantCulture, out var year)
+                && IsYear(year)
+                && !IsYear(column.Least))
             {
                 votes.Years.Add(year);
             }
@@ -253,7 +274,9 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         /// <summary>Texts that occur again in their column. They speak for data.</summary>
         public int Repeats { get; set; }
 
-        /// <summary>Digits that are no number, such as postal codes, above others of the same length. They speak for data.</summary>
+        /// <summary>
+        /// Digits that are no number, such as postal codes, above others of the same length. They speak for data.
+        /// </summary>
         public int Codes { get; set; }
 
         /// <summary>The positions of all other numbers, dates and booleans. They speak for data.</summary>

@@ -3,8 +3,8 @@ using System.Buffers.Text;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Checks that one format writes all numbers of a column as their cells have them. Then each text can be restored from its number. Otherwise the
-/// column may hold codes: the versions 3.1 and 3.10 are one number.
+/// Checks that one format writes all numbers of a column as their cells have them. Then each text can be restored from
+/// its number. Otherwise the column may hold codes: the versions 3.1 and 3.10 are one number.
 /// </summary>
 /// <param name="point">The decimal sign with which the cells are read.</param>
 internal sealed class NumberStyle(char point)
@@ -163,7 +163,9 @@ internal sealed class NumberStyle(char point)
     private bool TryAddScientific(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals, ReadOnlySpan<byte> exponent)
     {
         var digits = exponent[1..].TrimStart("+-"u8);
-        var isZero = whole is [(byte)'0'] && !decimals.ContainsAnyExcept((byte)'0') && !digits.ContainsAnyExcept((byte)'0');
+        var isZero = whole is [(byte)'0']
+            && !decimals.ContainsAnyExcept((byte)'0')
+            && !digits.ContainsAnyExcept((byte)'0');
         // Programs write one digit before the point. Without a point and a sign, as in 2E10, it is as likely a code.
         var isNormalized = isZero || whole is [not (byte)'0'];
         var mayBeCode = decimals.IsEmpty && digits.Length == exponent.Length - 1;
@@ -199,7 +201,9 @@ internal sealed class NumberStyle(char point)
     }
 }
 
-/// <summary>One aspect of a column's format. The first cell that shows it sets it, and later cells must agree.</summary>
+/// <summary>
+/// One aspect of a column's format. The first cell that shows it sets it, and later cells must agree.
+/// </summary>
 internal struct FormatChoice
 {
     private int? _first;

@@ -1,8 +1,12 @@
 namespace Milena.Connectors.Files;
 
-/// <summary>Leaves out all that stands outside of quotes, except separators and line breaks. The quoted parts of one cell are joined.</summary>
+/// <summary>
+/// Leaves out all that stands outside of quotes, except separators and line breaks. The quoted parts of one cell are
+/// joined.
+/// </summary>
 /// <param name="hasLineBreaks">Whether a quoted cell may continue on the next line.</param>
-internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quote, bool hasLineBreaks) : FilterStream(new BufferedStream(inner))
+internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quote, bool hasLineBreaks)
+    : FilterStream(new BufferedStream(inner))
 {
     private Place _state;
 
@@ -14,7 +18,9 @@ internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quot
         BeforeQuotes,
         InQuotes,
 
-        /// <summary>Right after a quote that either closes the text or is the first of a pair. It is not written yet.</summary>
+        /// <summary>
+        /// Right after a quote that either closes the text or is the first of a pair. It is not written yet.
+        /// </summary>
         AtQuote,
 
         /// <summary>After the closing quote, which is not written yet: another quoted part may follow.</summary>

@@ -5,8 +5,8 @@ using CsvHelper;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Finds rows that may not be data, such as totals, and makes notices about them. The rows are still sent, because leaving one out after a wrong
-/// guess would lose a record.
+/// Finds rows that may not be data, such as totals, and makes notices about them. The rows are still sent, because
+/// leaving one out after a wrong guess would lose a record.
 /// </summary>
 /// <param name="width">How many columns the table has.</param>
 internal sealed partial class SuspectRows(int width)
@@ -83,7 +83,8 @@ internal sealed partial class SuspectRows(int width)
                 + "if all quotes are plain characters.";
         }
 
-        // A last row with an empty first cell may hold totals. That is no sign if more than two rows (units and totals) have an empty first cell.
+        // A last row with an empty first cell may hold totals. That is no sign if more than two rows (units and totals)
+        // have an empty first cell.
         var totals = _totalsLine;
         if (_hasLabels && _unlabeledCount <= 2)
         {
@@ -111,7 +112,9 @@ internal sealed partial class SuspectRows(int width)
     private static bool IsTotalsLabel(ReadOnlySpan<byte> cell)
     {
         Span<char> label = stackalloc char[MaxLabelLength];
-        return cell is [> (byte)'9', ..] && Encoding.UTF8.TryGetChars(cell, label, out var count) && TotalsLabel().IsMatch(label[..count]);
+        return cell is [> (byte)'9', ..]
+            && Encoding.UTF8.TryGetChars(cell, label, out var count)
+            && TotalsLabel().IsMatch(label[..count]);
     }
 
     [GeneratedRegex(

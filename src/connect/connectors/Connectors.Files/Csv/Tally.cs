@@ -7,7 +7,8 @@ internal sealed record Example(string Text, long Line)
 {
     private const int MaxLength = 50;
 
-    public static Example Of(ReadOnlySpan<byte> cell, long line) => new(Encoding.UTF8.GetString(cell[..Math.Min(cell.Length, MaxLength)]), line);
+    public static Example Of(ReadOnlySpan<byte> cell, long line) =>
+        new(Encoding.UTF8.GetString(cell[..Math.Min(cell.Length, MaxLength)]), line);
 
     /// <summary>The text in single quotes, or in double quotes if it begins or ends with a single quote.</summary>
     public string Quoted => Text is ['\'', ..] or [.., '\''] ? $"\"{Text}\"" : $"'{Text}'";
@@ -33,8 +34,8 @@ internal enum Fit
 internal sealed class Tally
 {
     /// <summary>
-    /// When the cells that do not fit outnumber those that fit by this many, the column is no longer tested for this kind. Parsing every cell as
-    /// every kind would be slow.
+    /// When the cells that do not fit outnumber those that fit by this many, the column is no longer tested for this
+    /// kind. Parsing every cell as every kind would be slow.
     /// </summary>
     private const int MaxExcessMismatches = 20;
 

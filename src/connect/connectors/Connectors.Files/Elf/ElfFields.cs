@@ -4,7 +4,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Reads the entries below one <c>#Fields</c> directive. Names, types and parameters are those of the Java connector.</summary>
+/// <summary>
+/// Reads the entries below one <c>#Fields</c> directive. Names, types and parameters are those of the Java connector.
+/// </summary>
 internal sealed partial class ElfFields
 {
     private const string SchemaName = "com.github.jcustenborder.kafka.connect.spooldir.LogEntry";
@@ -35,13 +37,17 @@ internal sealed partial class ElfFields
 
     public Schema Schema { get; }
 
-    /// <exception cref="DataException">The line has more values than there are fields, or a value does not fit its type.</exception>
+    /// <exception cref="DataException">
+    /// The line has more values than there are fields, or a value does not fit its type.
+    /// </exception>
     public Struct Read(string line)
     {
         var entry = new Struct(Schema);
         var index = 0;
-        // Servers do not escape apostrophes. Joining the values between two of them would move all later values to other fields.
-        var usesSingleQuotes = line.Contains('\'', StringComparison.Ordinal) && PlainValue().Count(line) != _names.Length;
+        // Servers do not escape apostrophes. Joining the values between two of them would move all later values to
+        // other fields.
+        var usesSingleQuotes = line.Contains('\'', StringComparison.Ordinal)
+            && PlainValue().Count(line) != _names.Length;
         var values = usesSingleQuotes ? Value() : PlainValue();
         foreach (var match in values.EnumerateMatches(line))
         {
@@ -58,7 +64,8 @@ internal sealed partial class ElfFields
                 if (value is null)
                 {
                     var excerpt = text[..Math.Min(text.Length, MaxExcerptLength)];
-                    throw new DataException($"the field '{_names[index]}' has '{excerpt}', which is no {field.Schema}.");
+                    throw new DataException(
+                        $"the field '{_names[index]}' has '{excerpt}', which is no {field.Schema}.");
                 }
 
                 entry[field.Name] = value;
@@ -83,7 +90,11 @@ internal sealed partial class ElfFields
     };
 
     private static Field CreateField(string name, Schema type, string logField) =>
-        new(name, type with { IsOptional = true, Parameters = new Dictionary<string, string> { ["logField"] = logField } });
+        new(name, type with
+        {
+            IsOptional = true,
+            Parameters = new Dictionary<string, string> { ["logField"] = logField },
+        });
 
     /// <summary><c>cs(User-Agent)</c> becomes <c>cs_user_agent</c>.</summary>
     private static string ToFieldName(string logField) =>
@@ -105,17 +116,23 @@ internal sealed partial class ElfFields
         var culture = CultureInfo.InvariantCulture;
         return (type.Name, type.Type) switch
         {
-            (LogicalTypes.Date, _) => DateOnly.TryParseExact(text, "yyyy-MM-dd", culture, DateTimeStyles.None, out var date) ? date : null,
-            (LogicalTypes.Time, _) => TimeOnly.TryParseExact(text, TimeFormats, culture, DateTimeStyles.None, out var time) ? time : null,
-            (_, SchemaType.Float64) => double.TryParse(text, NumberStyles.Float, culture, out var real) && double.IsFinite(real) ? real : null,
-            (_, SchemaType.Int64) => long.TryParse(text, NumberStyles.AllowLeadingSign, culture, out var wide) ? wide : null,
-            (_, SchemaType.Int32) => int.TryParse(text, NumberStyles.AllowLeadingSign, culture, out var number) ? number : null,
+            (LogicalTypes.Date, _) =>
+                DateOnly.TryParseExact(text, "yyyy-MM-dd", culture, DateTimeStyles.None, out var date) ? date : null,
+            (LogicalTypes.Time, _) =>
+                TimeOnly.TryParseExact(text, TimeFormats, culture, DateTimeStyles.None, out var time) ? time : null,
+            (_, SchemaType.Float64) =>
+                double.TryParse(text, NumberStyles.Float, culture, out var real) && double.IsFinite(real) ? real : null,
+            (_, SchemaType.Int64) =>
+                long.TryParse(text, NumberStyles.AllowLeadingSign, culture, out var wide) ? wide : null,
+            (_, SchemaType.Int32) =>
+                int.TryParse(text, NumberStyles.AllowLeadingSign, culture, out var number) ? number : null,
             _ => text,
         };
     }
 
     /// <summary>
-    /// A value: in double quotes, in which a quote is doubled; in single quotes, which belong to it; or all up to the next space or tab.
+    /// A value: in double quotes, in which a quote is doubled; in single quotes, which belong to it; or all up to the
+    /// next space or tab.
     /// </summary>
     [GeneratedRegex("""
         "(?>(?:[^"]+|"")*)"(?![^ \t])|'(?>[^']*)'(?![^ \t])|[^ \t]+

@@ -3,7 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Logs in the W3C Extended Log File Format: directives that begin with <c>#</c>, and an entry on each other line.</summary>
+/// <summary>
+/// Logs in the W3C Extended Log File Format: directives that begin with <c>#</c>, and an entry on each other line.
+/// </summary>
 internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
 {
     private const int MaxLineLength = 16 << 20;
@@ -17,7 +19,8 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
         // Nothing is sent from a file that is refused, so that the corrected file creates no duplicates.
-        using (var trial = new Reader(file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, null, isTolerant, [])))
+        using (var trial =
+            new Reader(file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, null, isTolerant, [])))
         {
             while (trial.TryRead(out _))
             {
@@ -25,7 +28,8 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
             }
         }
 
-        return new Reader(file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, notes, isTolerant, notices));
+        return new Reader(
+            file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, notes, isTolerant, notices));
     }
 
     private sealed class Reader(string file, Stream text, BadRecords badRecords) : RecordReader
@@ -54,7 +58,9 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
                     continue;
                 }
 
-                var fields = _fields ?? throw CreateLineError($"an entry comes before any {FieldsDirective} line. The file is not in the Extended Log Format.");
+                var fields = _fields
+                    ?? throw CreateLineError(
+                        $"an entry comes before any {FieldsDirective} line. The file is not in the Extended Log Format.");
                 _recordNumber++;
                 var isSkipped = _recordNumber <= _recordsToSkip;
                 if (isSkipped && !badRecords.ChecksSkipped)

@@ -19,7 +19,10 @@ internal sealed class FileCleanup(SpoolSettings settings)
                 MoveToFolder(file, settings.Finished);
                 break;
             case CleanupPolicy.MOVEBYDATE:
-                MoveToFolder(file, Path.Combine(settings.Finished, file.Modified.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)));
+                MoveToFolder(
+                    file,
+                    Path.Combine(
+                        settings.Finished, file.Modified.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)));
                 break;
         }
     }
@@ -28,7 +31,8 @@ internal sealed class FileCleanup(SpoolSettings settings)
     public void Reject(FoundFile file) => MoveToFolder(file, settings.Error);
 
     /// <summary>
-    /// Checks that the folders are writable before any file is read. A file that cannot be moved or deleted would be read again after every restart.
+    /// Checks that the folders are writable before any file is read. A file that cannot be moved or deleted would be
+    /// read again after every restart.
     /// </summary>
     /// <exception cref="IOException">The folder cannot be written to.</exception>
     /// <exception cref="UnauthorizedAccessException">The folder may not be written to.</exception>
@@ -47,7 +51,8 @@ internal sealed class FileCleanup(SpoolSettings settings)
         static void EnsureWritable(string folder)
         {
             Directory.CreateDirectory(folder);
-            using var _ = File.Create(Path.Combine(folder, $".milena-{Guid.NewGuid():N}.tmp"), 1, FileOptions.DeleteOnClose);
+            using var _ = File.Create(
+                Path.Combine(folder, $".milena-{Guid.NewGuid():N}.tmp"), 1, FileOptions.DeleteOnClose);
         }
     }
 
@@ -79,7 +84,8 @@ internal sealed class FileCleanup(SpoolSettings settings)
             return;
         }
 
-        for (var folder = Path.GetDirectoryName(file.Path)!; folder.Length > settings.Input.Length; folder = Path.GetDirectoryName(folder)!)
+        for (var folder = Path.GetDirectoryName(file.Path)!; folder.Length
+            > settings.Input.Length; folder = Path.GetDirectoryName(folder)!)
         {
             try
             {

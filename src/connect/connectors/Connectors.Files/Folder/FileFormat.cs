@@ -17,7 +17,8 @@ internal abstract class FileFormat
     }
 
     /// <summary>
-    /// Opens a file at its start. Unless bad records are tolerated, a file with fields is checked whole before the first record is returned.
+    /// Opens a file at its start. Unless bad records are tolerated, a file with fields is checked whole before the
+    /// first record is returned.
     /// </summary>
     /// <exception cref="DataException">The file cannot be read, or has a bad record.</exception>
     public abstract RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation);
@@ -41,4 +42,10 @@ internal abstract class RecordReader : IDisposable
 /// <param name="Bytes">Roughly how much memory the record takes.</param>
 /// <param name="Timestamp">The value of the user's timestamp field; null if there is no such field.</param>
 internal readonly record struct FileRecord(
-    long Number, int Bytes, Schema? ValueSchema, object? Value, Schema? KeySchema = null, object? Key = null, DateTimeOffset? Timestamp = null);
+    long Number,
+    int Bytes,
+    Schema? ValueSchema,
+    object? Value,
+    Schema? KeySchema = null,
+    object? Key = null,
+    DateTimeOffset? Timestamp = null);

@@ -3,7 +3,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Reports notices about files in the task's status. Only the newest files are kept, so that the status stays short.</summary>
+/// <summary>
+/// Reports notices about files in the task's status. Only the newest files are kept, so that the status stays short.
+/// </summary>
 internal sealed class FileNotes(IPluginContext context)
 {
     private const int MaxNotes = 10;
@@ -26,7 +28,8 @@ internal sealed class FileNotes(IPluginContext context)
 
         _last = (file, sentences);
         _names.Remove(file);
-        // Pass null on even for a file without a notice here: the status may still hold a notice from an earlier run of the task.
+        // Pass null on even for a file without a notice here: the status may still hold a notice from an earlier run of
+        // the task.
         context.ReportStatus(file, sentences);
         if (sentences is null)
         {

@@ -2,13 +2,16 @@ using System.Collections;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The source offset after a record. It also identifies the file, to distinguish it from a later file of the same name.</summary>
+/// <summary>
+/// The source offset after a record. It also identifies the file, to distinguish it from a later file of the same name.
+/// </summary>
 /// <param name="Offset">How many records of the file have been read.</param>
 /// <param name="Length">The length of the file when it was read, in bytes.</param>
 /// <param name="Modified">When the file was last written, in milliseconds since 1970.</param>
 /// <param name="Print">A fingerprint of the file's first and last bytes.</param>
 /// <param name="IsFinished">Whether no more records follow.</param>
-internal sealed record FileOffset(long Offset, long Length, long Modified, string Print, bool IsFinished) : IReadOnlyDictionary<string, object?>
+internal sealed record FileOffset(long Offset, long Length, long Modified, string Print, bool IsFinished)
+    : IReadOnlyDictionary<string, object?>
 {
     public const string PartitionKey = "fileName";
     public const string OffsetKey = "offset";
@@ -22,7 +25,8 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
     private const string PassedKey = "passed";
 
     /// <summary>
-    /// Whether the last record that was read reached the end of the file. That record may have been incomplete, if the file has grown since.
+    /// Whether the last record that was read reached the end of the file. That record may have been incomplete, if the
+    /// file has grown since.
     /// </summary>
     public bool IsAtEnd { get; init; } = IsFinished;
 
@@ -30,7 +34,10 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
 
     public TableStart? Table { get; init; }
 
-    /// <summary>As <see cref="OpenedFile.Passed"/>. It is beyond <see cref="Offset"/> where bad records follow the last good one.</summary>
+    /// <summary>
+    /// As <see cref="OpenedFile.Passed"/>. It is beyond <see cref="Offset"/> where bad records follow the last good
+    /// one.
+    /// </summary>
     public long Passed { get; init; }
 
     // The dictionary is built on demand: every record has an offset, but few offsets are stored.
@@ -108,9 +115,11 @@ internal sealed record FileOffset(long Offset, long Length, long Modified, strin
 
     bool IReadOnlyDictionary<string, object?>.ContainsKey(string key) => Map.ContainsKey(key);
 
-    bool IReadOnlyDictionary<string, object?>.TryGetValue(string key, out object? value) => Map.TryGetValue(key, out value);
+    bool IReadOnlyDictionary<string, object?>.TryGetValue(string key, out object? value) =>
+        Map.TryGetValue(key, out value);
 
-    IEnumerator<KeyValuePair<string, object?>> IEnumerable<KeyValuePair<string, object?>>.GetEnumerator() => Map.GetEnumerator();
+    IEnumerator<KeyValuePair<string, object?>> IEnumerable<KeyValuePair<string, object?>>.GetEnumerator() =>
+        Map.GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => Map.GetEnumerator();
 }

@@ -3,8 +3,8 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Turns the records of a file into source records with offsets and headers. One record is always held back, because the offset of the last record
-/// must mark the file as finished.
+/// Turns the records of a file into source records with offsets and headers. One record is always held back, because
+/// the offset of the last record must mark the file as finished.
 /// </summary>
 internal sealed class FileRecordCursor : IDisposable
 {
@@ -16,7 +16,8 @@ internal sealed class FileRecordCursor : IDisposable
     private FileRecord? _pendingRecord;
 
     /// <param name="start">How many records were read before.</param>
-    public FileRecordCursor(OpenedFile file, RecordReader reader, Dictionary<string, object?> partition, SpoolSettings settings, long start)
+    public FileRecordCursor(
+        OpenedFile file, RecordReader reader, Dictionary<string, object?> partition, SpoolSettings settings, long start)
     {
         File = file;
         _reader = reader;
@@ -24,7 +25,8 @@ internal sealed class FileRecordCursor : IDisposable
         _settings = settings;
         _timestamps = settings.Timestamps;
         _headers = settings.HasHeaders ? CreateHeaders(file.Found) : [];
-        Place = new FileOffset(start, file.Found.Length, file.ModifiedMs, file.ComputeFingerprint(file.Found.Length), IsFinished: false)
+        Place = new FileOffset(
+            start, file.Found.Length, file.ModifiedMs, file.ComputeFingerprint(file.Found.Length), IsFinished: false)
         {
             Rules = file.Rules,
             Table = file.Table,
@@ -112,7 +114,8 @@ internal sealed class FileRecordCursor : IDisposable
             headers[0] = new Header("file.offset", Schema.Int64, record.Number);
         }
 
-        return new SourceRecord(_partition, Place, _settings.Topic, record.ValueSchema, record.Value, record.KeySchema, record.Key,
+        return new SourceRecord(
+            _partition, Place, _settings.Topic, record.ValueSchema, record.Value, record.KeySchema, record.Key,
             Timestamp: timestamp)
         { Headers = headers };
     }

@@ -1,6 +1,8 @@
 namespace Milena.Connectors.Files;
 
-/// <summary>What a task remembers about the files in its folder, so that it does not open unchanged files again.</summary>
+/// <summary>
+/// What a task remembers about the files in its folder, so that it does not open unchanged files again.
+/// </summary>
 /// <remarks>Times of type long are monotonic timestamps.</remarks>
 internal sealed class FileStates
 {
@@ -22,7 +24,8 @@ internal sealed class FileStates
     public FileOffset? FindOffset(string name) => _states.GetValueOrDefault(name)?.Place;
 
     /// <summary>Skips the file until it changes.</summary>
-    public void Finish(FoundFile file, FileOffset? place) => _states[file.Name] = new State(file.Length, file.Modified, long.MaxValue, place);
+    public void Finish(FoundFile file, FileOffset? place) =>
+        _states[file.Name] = new State(file.Length, file.Modified, long.MaxValue, place);
 
     /// <summary>Skips the file until it changes, or until the given timestamp.</summary>
     public void Postpone(FoundFile file, FileOffset? place, long until) =>

@@ -11,7 +11,8 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
     private const uint FnvPrime = 16777619;
 
     /// <summary>The extensions that editors, browsers and copying programs give to incomplete files.</summary>
-    private static readonly string[] TemporaryExtensions = [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".download", ".swp", ".lock"];
+    private static readonly string[] TemporaryExtensions =
+        [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".download", ".swp", ".lock"];
 
     /// <summary>A file that the last listing skipped because its name does not match; null for none.</summary>
     public string? PassedOver { get; private set; }
@@ -25,7 +26,8 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         var entries = new FileSystemEnumerable<FoundFile>(settings.Input, DescribeFile,
             new EnumerationOptions { RecurseSubdirectories = settings.WalksFolders, AttributesToSkip = default })
         {
-            ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory && ShouldReadFile(entry.FileName.ToString()),
+            ShouldIncludePredicate = (ref FileSystemEntry entry) =>
+                !entry.IsDirectory && ShouldReadFile(entry.FileName.ToString()),
             ShouldRecursePredicate = ShouldEnterFolder,
         };
         var files = entries.ToList();
@@ -51,7 +53,8 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
             return false;
         }
 
-        var isUnfinished = name[0] is '.' or '~' || TemporaryExtensions.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+        var isUnfinished = name[0] is '.' or '~'
+            || TemporaryExtensions.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
         var isMatch = settings.Pattern?.IsMatch(name) ?? (!isUnfinished && HasExpectedExtension(name));
         if (!isMatch && !isUnfinished)
         {

@@ -5,7 +5,9 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>An open file that can be read several times. Bytes that are appended after it was opened are not visible.</summary>
+/// <summary>
+/// An open file that can be read several times. Bytes that are appended after it was opened are not visible.
+/// </summary>
 internal sealed class OpenedFile : IDisposable
 {
     /// <summary>How many bytes at the start and at the end make the fingerprint.</summary>
@@ -20,7 +22,12 @@ internal sealed class OpenedFile : IDisposable
     /// <exception cref="UnauthorizedAccessException">The file may not be read.</exception>
     public OpenedFile(FoundFile found)
     {
-        _handle = File.OpenHandle(found.Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, FileOptions.SequentialScan);
+        _handle = File.OpenHandle(
+            found.Path,
+            FileMode.Open,
+            FileAccess.Read,
+            FileShare.ReadWrite | FileShare.Delete,
+            FileOptions.SequentialScan);
         Found = found with { Length = RandomAccess.GetLength(_handle), Modified = File.GetLastWriteTimeUtc(_handle) };
     }
 
@@ -29,20 +36,26 @@ internal sealed class OpenedFile : IDisposable
     public string Name => Found.Name;
 
     /// <summary>
-    /// The edition of the rules with which the reading of this file began. The task sets it from the stored offset, before a format opens the file.
+    /// The edition of the rules with which the reading of this file began. The task sets it from the stored offset,
+    /// before a format opens the file.
     /// </summary>
     public ReadingRules Rules { get; set; } = ReadingRules.Latest;
 
     /// <summary>
-    /// Where the rows of a CSV file begin; null for other formats. It comes from the stored offset, or for a new file from the CSV format's guess.
+    /// Where the rows of a CSV file begin; null for other formats. It comes from the stored offset, or for a new file
+    /// from the CSV format's guess.
     /// </summary>
     public TableStart? Table { get; set; }
 
-    /// <summary>The number of the last record that is known to be sent or reported as dropped. Bad records up to it are not reported again.</summary>
+    /// <summary>
+    /// The number of the last record that is known to be sent or reported as dropped. Bad records up to it are not
+    /// reported again.
+    /// </summary>
     public long Passed { get; set; }
 
     /// <summary>
-    /// Whether invalid bytes are replaced. If false, a file with invalid bytes is refused, so that the user can correct it before any of it is sent.
+    /// Whether invalid bytes are replaced. If false, a file with invalid bytes is refused, so that the user can correct
+    /// it before any of it is sent.
     /// </summary>
     public bool MayBeDamaged { get; set; }
 
@@ -57,12 +70,15 @@ internal sealed class OpenedFile : IDisposable
         {
             ".gz" => new GZipStream(window, CompressionMode.Decompress),
             ".bz2" or ".lz4" or ".snappy" or ".z" or ".zst" or ".xz" =>
-                throw new DataException($"{Name} is packed in a format that is not supported. Pack it as .gz, or not at all."),
+                throw new DataException(
+                    $"{Name} is packed in a format that is not supported. Pack it as .gz, or not at all."),
             _ => window,
         };
     }
 
-    /// <summary>The content without the Ctrl+Z at its end, if there is one. A compressed file keeps its Ctrl+Z.</summary>
+    /// <summary>
+    /// The content without the Ctrl+Z at its end, if there is one. A compressed file keeps its Ctrl+Z.
+    /// </summary>
     public Stream OpenWithoutEndMark()
     {
         var content = OpenContent();
@@ -73,10 +89,15 @@ internal sealed class OpenedFile : IDisposable
         return hasEndMark ? new FileWindow(_handle, Found.Length - 1) : content;
     }
 
-    /// <summary>Whether the file has been written to since it was opened. Another file that has replaced it does not count.</summary>
-    public bool HasChanged() => RandomAccess.GetLength(_handle) != Found.Length || File.GetLastWriteTimeUtc(_handle) != Found.Modified;
+    /// <summary>
+    /// Whether the file has been written to since it was opened. Another file that has replaced it does not count.
+    /// </summary>
+    public bool HasChanged() =>
+        RandomAccess.GetLength(_handle) != Found.Length || File.GetLastWriteTimeUtc(_handle) != Found.Modified;
 
-    /// <summary>A fingerprint of the file's first bytes. It shows whether they are still the bytes that were read.</summary>
+    /// <summary>
+    /// A fingerprint of the file's first bytes. It shows whether they are still the bytes that were read.
+    /// </summary>
     /// <param name="length">How many bytes it covers; at most the length of the file.</param>
     public string ComputeFingerprint(long length)
     {
@@ -87,7 +108,9 @@ internal sealed class OpenedFile : IDisposable
         return Convert.ToHexStringLower(SHA256.HashData(bytes.AsSpan(0, read)).AsSpan(0, 8));
     }
 
-    /// <summary>Whether a position lies in the middle of a line. In UTF-16, a line break has two bytes, one of which is 0.</summary>
+    /// <summary>
+    /// Whether a position lies in the middle of a line. In UTF-16, a line break has two bytes, one of which is 0.
+    /// </summary>
     public bool IsWithinLine(long at)
     {
         Span<byte> around = stackalloc byte[4];
@@ -105,7 +128,9 @@ internal sealed class OpenedFile : IDisposable
 
     public void Dispose() => _handle.Dispose();
 
-    /// <summary>A stream over a fixed number of bytes at the start of a file, to which other programs may still append.</summary>
+    /// <summary>
+    /// A stream over a fixed number of bytes at the start of a file, to which other programs may still append.
+    /// </summary>
     private sealed class FileWindow(SafeFileHandle handle, long length) : Stream
     {
         private long _position;

@@ -1,9 +1,11 @@
 namespace Milena.Connectors.Files;
 
-/// <summary>The edition of the rules that find a file's header, types and records. It is stored in the offset.</summary>
+/// <summary>
+/// The edition of the rules that find a file's header, types and records. It is stored in the offset.
+/// </summary>
 /// <remarks>
-/// An offset counts records. Other rules may count them differently or give them other fields, so a file is read to its end by the rules
-/// with which it was begun. A change that only adds a notice needs no new edition.
+/// An offset counts records. Other rules may count them differently or give them other fields, so a file is read to its
+/// end by the rules with which it was begun. A change that only adds a notice needs no new edition.
 /// </remarks>
 internal enum ReadingRules
 {

@@ -144,8 +144,18 @@ internal static class SpoolConfig
             Group = "File System",
             AllowedValues = ["ByName"],
         },
-        new(TaskIndex, ConfigType.Int, "Set by the connector.") { Default = "0", Importance = ConfigImportance.Low, Group = "General" },
-        new(TaskCount, ConfigType.Int, "Set by the connector.") { Default = "1", Importance = ConfigImportance.Low, Group = "General" },
+        new(TaskIndex, ConfigType.Int, "Set by the connector.")
+        {
+            Default = "0",
+            Importance = ConfigImportance.Low,
+            Group = "General",
+        },
+        new(TaskCount, ConfigType.Int, "Set by the connector.")
+        {
+            Default = "1",
+            Importance = ConfigImportance.Low,
+            Group = "General",
+        },
     ];
 
     /// <param name="modes">The allowed values of <see cref="Milena.Connectors.Files.TimestampMode"/>.</param>
@@ -169,7 +179,8 @@ internal static class SpoolConfig
     public static ConfigDefinition DefinePlainTextKeys() =>
         [.. Keys(), TimestampKey(Files.TimestampMode.PROCESS_TIME, Files.TimestampMode.FILE_TIME), CharsetKey()];
 
-    public static Encoding? FindCharset(ConfigValues config) => config.Find(Charset) is { } name ? Encodings.Find(name) : null;
+    public static Encoding? FindCharset(ConfigValues config) =>
+        config.Find(Charset) is { } name ? Encodings.Find(name) : null;
 
     public static Func<object, string?> AtLeast(long least) => value =>
     {
@@ -178,7 +189,8 @@ internal static class SpoolConfig
     };
 
     /// <exception cref="ArgumentException">The pattern is not a regular expression.</exception>
-    public static Regex ToRegex(string pattern) => new($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant, PatternTimeout);
+    public static Regex ToRegex(string pattern) =>
+        new($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant, PatternTimeout);
 
     private static string? FindPatternProblem(object value)
     {

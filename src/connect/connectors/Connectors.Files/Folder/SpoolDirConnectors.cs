@@ -12,7 +12,8 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     {
     }
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation)
     {
         try
         {
@@ -32,7 +33,9 @@ public abstract class SpoolDirSourceConnector : SourceConnector
         _ = CreateFormat(config, settings);
         if (config.Find(SpoolConfig.Topic) is null or "")
         {
-            context.ReportStatus(SpoolConfig.Topic, $"The records go to the topic '{settings.Topic}', because {SpoolConfig.Topic} is not set.");
+            context.ReportStatus(
+                SpoolConfig.Topic,
+                $"The records go to the topic '{settings.Topic}', because {SpoolConfig.Topic} is not set.");
         }
 
         if (settings.MovesFiles && config.Find(SpoolConfig.Finished) is null or "")
@@ -43,14 +46,17 @@ public abstract class SpoolDirSourceConnector : SourceConnector
 
         if (settings.FinishesInPlace)
         {
-            context.ReportStatus(SpoolConfig.Finished, $"Finished files stay where they are, because {SpoolConfig.Finished} is {SpoolConfig.Input}.");
+            context.ReportStatus(
+                SpoolConfig.Finished,
+                $"Finished files stay where they are, because {SpoolConfig.Finished} is {SpoolConfig.Input}.");
         }
 
         return Task.CompletedTask;
     }
 
     /// <summary>Gives each task its number. The tasks use it to divide the files among themselves.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) => new(
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) => new(
     [
         .. Enumerable.Range(0, max).Select(index => new Dictionary<string, string?>(_settings)
         {
@@ -62,22 +68,26 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     public override SourceTask CreateTask() => new SpoolTask(CreateFormat);
 
     /// <summary>
-    /// True only if finished files stay in the folder. If they are moved or deleted, the task cannot distinguish a finished file that a crash left in
-    /// the folder from a file that the user put back to be read again.
+    /// True only if finished files stay in the folder. If they are moved or deleted, the task cannot distinguish a
+    /// finished file that a crash left in the folder from a file that the user put back to be read again.
     /// </summary>
-    public override bool? IsExactlyOnce(ConfigValues config) => SpoolSettings.FromConfig(config, "").Cleanup == CleanupPolicy.NONE;
+    public override bool? IsExactlyOnce(ConfigValues config) =>
+        SpoolSettings.FromConfig(config, "").Cleanup == CleanupPolicy.NONE;
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (partition.Count != 1 || partition.GetValueOrDefault(FileOffset.PartitionKey) is not string)
         {
-            throw new ConnectException($"The partition of this connector is {{\"{FileOffset.PartitionKey}\": \"...\"}}, with the name of a file.");
+            throw new ConnectException(
+                $"The partition of this connector is {{\"{FileOffset.PartitionKey}\": \"...\"}}, with the name of a file.");
         }
 
         if (offset is not null && FileOffset.Read(offset) is not { Offset: >= 0, Length: >= 0 })
         {
-            throw new ConnectException($"The offset of this connector is {{\"{FileOffset.OffsetKey}\": N, \"{FileOffset.LengthKey}\": BYTES}}, with "
-                + "the number of records that have been read, and the length of the file.");
+            throw new ConnectException(
+                $"The offset of this connector is {{\"{FileOffset.OffsetKey}\": N, \"{FileOffset.LengthKey}\": BYTES}}, with "
+                    + "the number of records that have been read, and the length of the file.");
         }
     }
 
@@ -90,7 +100,8 @@ public sealed class SpoolDirCsvSourceConnector : SpoolDirSourceConnector
 {
     public override ConfigDefinition Config { get; } = CsvConfig.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation)
     {
         if (config.GetBoolean(CsvConfig.StrictQuotes) && config.GetBoolean(CsvConfig.IgnoresQuotes))
         {
@@ -102,17 +113,24 @@ public sealed class SpoolDirCsvSourceConnector : SpoolDirSourceConnector
     }
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new CsvFormat(CsvSettings.FromConfig(config), SchemaSettings.FromConfig(config, settings.Timestamps), settings.IsTolerant);
+        new CsvFormat(
+            CsvSettings.FromConfig(config),
+            SchemaSettings.FromConfig(config, settings.Timestamps),
+            settings.IsTolerant);
 }
 
 /// <summary>Brings the objects of JSON files into a topic, with a schema.</summary>
 [Plugin("com.github.jcustenborder.kafka.connect.spooldir.SpoolDirJsonSourceConnector")]
 public sealed class SpoolDirJsonSourceConnector : SpoolDirSourceConnector
 {
-    public override ConfigDefinition Config { get; } = [.. SpoolConfig.Keys(), .. SchemaConfig.Keys(), SpoolConfig.CharsetKey()];
+    public override ConfigDefinition Config { get; } =
+        [.. SpoolConfig.Keys(), .. SchemaConfig.Keys(), SpoolConfig.CharsetKey()];
 
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
-        new JsonFormat(SchemaSettings.FromConfig(config, settings.Timestamps), SpoolConfig.FindCharset(config), settings.IsTolerant);
+        new JsonFormat(
+            SchemaSettings.FromConfig(config, settings.Timestamps),
+            SpoolConfig.FindCharset(config),
+            settings.IsTolerant);
 }
 
 /// <summary>Brings the values of JSON files into a topic as they are.</summary>
@@ -121,7 +139,10 @@ public sealed class SpoolDirSchemaLessJsonSourceConnector : SpoolDirSourceConnec
 {
     public override ConfigDefinition Config { get; } = SpoolConfig.DefinePlainTextKeys();
 
-    /// <summary>Sends each value as JSON text if the converter expects strings, as in configurations written for the Java connector.</summary>
+    /// <summary>
+    /// Sends each value as JSON text if the converter expects strings, as in configurations written for the Java
+    /// connector.
+    /// </summary>
     private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings)
     {
         var converter = config.Settings.GetValueOrDefault("value.converter");
@@ -157,7 +178,8 @@ public sealed class SpoolDirAvroSourceConnector : SpoolDirSourceConnector
     public override ConfigDefinition Config { get; } =
         [.. SpoolConfig.Keys(), SpoolConfig.TimestampKey(TimestampMode.PROCESS_TIME, TimestampMode.FILE_TIME)];
 
-    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) => new AvroFileFormat(settings.IsTolerant);
+    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
+        new AvroFileFormat(settings.IsTolerant);
 }
 
 /// <summary>Brings whole files into a topic, a record each.</summary>
@@ -167,5 +189,6 @@ public sealed class SpoolDirBinaryFileSourceConnector : SpoolDirSourceConnector
     public override ConfigDefinition Config { get; } =
         [.. SpoolConfig.Keys(), SpoolConfig.TimestampKey(TimestampMode.PROCESS_TIME, TimestampMode.FILE_TIME)];
 
-    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) => new BinaryFormat();
+    private protected override FileFormat CreateFormat(ConfigValues config, SpoolSettings settings) =>
+        new BinaryFormat();
 }

@@ -40,11 +40,15 @@ internal sealed record SpoolSettings(
     public required (int Index, int Count) Task { get; init; }
 
     /// <summary>
-    /// Whether the finished folder is the input folder. Finished files then stay in place, because a moved file would be read again.
+    /// Whether the finished folder is the input folder. Finished files then stay in place, because a moved file would
+    /// be read again.
     /// </summary>
     public bool FinishesInPlace { get; private init; }
 
-    /// <summary>Whether the error folder is the input folder. Bad files then stay in place, because a moved file would be read again.</summary>
+    /// <summary>
+    /// Whether the error folder is the input folder. Bad files then stay in place, because a moved file would be read
+    /// again.
+    /// </summary>
     public bool RejectsInPlace => ResolveLinks(Error) == ResolveLinks(Input);
 
     public TimeSpan AgeToRead => MinimumAge ?? DefaultMinimumAge;
@@ -59,7 +63,9 @@ internal sealed record SpoolSettings(
         var error = ResolveFolder(SpoolConfig.Error, "error");
         var pattern = FindNonEmpty(SpoolConfig.Pattern) is { } text ? SpoolConfig.ToRegex(text) : null;
         var cleanup = Enum.Parse<CleanupPolicy>(config.GetString(SpoolConfig.Cleanup), ignoreCase: true);
-        TimeSpan? minimumAge = config.Find(SpoolConfig.MinimumAge) is null ? null : config.GetMs(SpoolConfig.MinimumAge);
+        TimeSpan? minimumAge = config.Find(SpoolConfig.MinimumAge) is null
+            ? null
+            : config.GetMs(SpoolConfig.MinimumAge);
         var tolerance = config.Settings.GetValueOrDefault("errors.tolerance")?.Trim();
         var isTolerant = "all".Equals(tolerance, StringComparison.OrdinalIgnoreCase);
         var settings = new SpoolSettings(topic, input, finished, error, pattern, cleanup, minimumAge, isTolerant)
@@ -71,7 +77,10 @@ internal sealed record SpoolSettings(
             HaltsOnError = config.GetBoolean(SpoolConfig.Halt),
             HasHeaders = config.GetString(SpoolConfig.Metadata).Equals("HEADERS", StringComparison.OrdinalIgnoreCase),
             FlagExtension = config.GetString(SpoolConfig.FlagExtension),
-            Order = [.. config.GetList(SpoolConfig.Order).Select(name => Enum.Parse<FileOrder>(name, ignoreCase: true))],
+            Order =
+            [
+                .. config.GetList(SpoolConfig.Order).Select(name => Enum.Parse<FileOrder>(name, ignoreCase: true)),
+            ],
             Timestamps = ReadTimestampMode(config),
             Task = (config.GetInt(SpoolConfig.TaskIndex), config.GetInt(SpoolConfig.TaskCount)),
         };

@@ -4,13 +4,16 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Reads the files of a folder one after the other. Each is moved or deleted when all of its records are in the topic.</summary>
+/// <summary>
+/// Reads the files of a folder one after the other. Each is moved or deleted when all of its records are in the topic.
+/// </summary>
 internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFormat> createFormat) : SourceTask
 {
     private const int MaxBatchBytes = 8 << 20;
 
     /// <summary>
-    /// A file that seems bad may only be incomplete, because it is still being copied. It is rejected when it has been unchanged for this long.
+    /// A file that seems bad may only be incomplete, because it is still being copied. It is rejected when it has been
+    /// unchanged for this long.
     /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
 
@@ -120,7 +123,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             var files = _folder.List();
             _states.RetainOnly(files);
             var now = Now;
-            foreach (var file in files.Where(file => IsOldEnough(file, now) && _states.MayRead(file, Time.GetTimestamp())))
+            foreach (var file in files.Where(
+                file => IsOldEnough(file, now) && _states.MayRead(file, Time.GetTimestamp())))
             {
                 _filesToRead.Enqueue(file);
             }
@@ -144,8 +148,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     }
 
     /// <summary>
-    /// Reports that the error folder has files, from the task's start until that folder is empty. This notice is needed because the notices about
-    /// single refused files are lost when the node restarts.
+    /// Reports that the error folder has files, from the task's start until that folder is empty. This notice is needed
+    /// because the notices about single refused files are lost when the node restarts.
     /// </summary>
     private void ReportRejectedFiles()
     {
@@ -189,7 +193,10 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
     }
 
-    /// <summary>Whether a file is old enough to read. A time far in the future counts as old: it comes from another machine's clock.</summary>
+    /// <summary>
+    /// Whether a file is old enough to read. A time far in the future counts as old: it comes from another machine's
+    /// clock.
+    /// </summary>
     private bool IsOldEnough(FoundFile file, DateTime now)
     {
         var age = (now - file.Modified).Duration();
@@ -216,7 +223,9 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 offset = null;
             }
 
-            if (offset is { IsFinished: true } && offset.Length == file.Found.Length && offset.Modified == file.ModifiedMs)
+            if (offset is { IsFinished: true }
+                && offset.Length == file.Found.Length
+                && offset.Modified == file.ModifiedMs)
             {
                 _states.Finish(file.Found, offset);
                 file.Dispose();
@@ -274,7 +283,10 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return start;
     }
 
-    /// <summary>Whether the offset belongs to this file. An offset that a user has set has no fingerprint, so only the length is compared.</summary>
+    /// <summary>
+    /// Whether the offset belongs to this file. An offset that a user has set has no fingerprint, so only the length is
+    /// compared.
+    /// </summary>
     private static bool IsSameFile(FileOffset offset, OpenedFile file)
     {
         var isLengthConclusive = offset.Modified == file.ModifiedMs || offset.Print.Length == 0;
@@ -287,8 +299,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     }
 
     /// <summary>
-    /// How many records to skip. A program that buffers its output may stop in the middle of a line and continue much later. That line is then sent
-    /// again, whole.
+    /// How many records to skip. A program that buffers its output may stop in the middle of a line and continue much
+    /// later. That line is then sent again, whole.
     /// </summary>
     private long CountRecordsToSkip(FileOffset offset, OpenedFile file)
     {
@@ -335,7 +347,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         var file = cursor.File.Found;
         if (cursor.File.HasChanged())
         {
-            // The file has changed, so its last record may be incomplete. That record is held back until the file is opened again.
+            // The file has changed, so its last record may be incomplete. That record is held back until the file is
+            // opened again.
             _states.Postpone(file, cursor.Place with { Passed = cursor.File.Passed }, Time.GetTimestamp());
         }
         else
@@ -380,7 +393,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
     }
 
-    private long GetTimestampAfter(TimeSpan delay) => Time.GetTimestamp() + (long)(delay.TotalSeconds * Time.TimestampFrequency);
+    private long GetTimestampAfter(TimeSpan delay) =>
+        Time.GetTimestamp() + (long)(delay.TotalSeconds * Time.TimestampFrequency);
 
     private void RejectFile(FoundFile file, FileOffset? offset, Exception cause)
     {

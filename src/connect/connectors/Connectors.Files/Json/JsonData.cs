@@ -18,7 +18,8 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
     private readonly HashSet<Field> _presentFields = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>
-    /// For each field that no object has had so far: a JSON property that the schema lacks, and that may be this field under another name.
+    /// For each field that no object has had so far: a JSON property that the schema lacks, and that may be this field
+    /// under another name.
     /// </summary>
     private readonly Dictionary<Field, string> _unreadProperties = new(ReferenceEqualityComparer.Instance);
 
@@ -76,9 +77,11 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
             (_, SchemaType.Int32, _) => checked((int)ReadInteger(int.MinValue, int.MaxValue)),
             (_, SchemaType.Int64, _) => ReadInteger(long.MinValue, long.MaxValue),
             (_, SchemaType.Float32, _) => (float)EnsureInRange((float)ReadNumber()),
-            (_, SchemaType.Float64, _) => rounded?.Check(json, EnsureInRange(ReadNumber())) ?? EnsureInRange(ReadNumber()),
+            (_, SchemaType.Float64, _) =>
+                rounded?.Check(json, EnsureInRange(ReadNumber())) ?? EnsureInRange(ReadNumber()),
             (_, SchemaType.Bytes, JsonValueKind.String) when json.TryGetBytesFromBase64(out var bytes) => bytes,
-            (_, SchemaType.Array, JsonValueKind.Array) => json.EnumerateArray().Select(item => Read(schema.ValueSchema!, item, place)).ToList(),
+            (_, SchemaType.Array, JsonValueKind.Array) =>
+                json.EnumerateArray().Select(item => Read(schema.ValueSchema!, item, place)).ToList(),
             (_, SchemaType.Map, JsonValueKind.Object) => ReadMap(json, item => Read(schema.ValueSchema!, item, place)),
             (_, SchemaType.Struct, JsonValueKind.Object) => ReadStruct(schema, json, place),
             _ => throw CreateMismatchError(),
@@ -133,7 +136,10 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
 
         long ReadInteger(long min, long max)
         {
-            if (!long.TryParse(json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
+            if (!long.TryParse(
+                json.ToString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+                || number < min
+                || number > max)
             {
                 throw CreateMismatchError();
             }
@@ -152,7 +158,8 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
             return number;
         }
 
-        // A number beyond the range of its type is parsed as infinity, and is refused. The text "Infinity" has no digits, and is accepted.
+        // A number beyond the range of its type is parsed as infinity, and is refused. The text "Infinity" has no
+        // digits, and is accepted.
         double EnsureInRange(double number)
         {
             if (double.IsInfinity(number) && json.ToString().Any(char.IsAsciiDigit))
@@ -177,7 +184,12 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
     {
         using var text = new MemoryStream();
         using (var writer =
-            new Utf8JsonWriter(text, new JsonWriterOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+            new Utf8JsonWriter(
+                text,
+                new JsonWriterOptions
+                {
+                    Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+                }))
         {
             json.WriteTo(writer);
         }
@@ -227,7 +239,9 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
             }
             else if (!_presentFields.Contains(field) && !_unreadProperties.ContainsKey(field))
             {
-                var unread = json.EnumerateObject().Select(property => property.Name).Where(name => schema.FieldOf(name) is null);
+                var unread = json.EnumerateObject()
+                    .Select(property => property.Name)
+                    .Where(name => schema.FieldOf(name) is null);
                 if (unread.MaxBy(name => FieldNames.AreAlike(name, field.Name)) is { } likeliest)
                 {
                     _unreadProperties[field] = likeliest;

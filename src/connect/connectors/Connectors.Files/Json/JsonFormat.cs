@@ -33,7 +33,8 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         return CreateReader();
 
-        JsonRecordReader CreateReader() => new(file, encoding, new BadRecords(file, notes, isTolerant, warnings), CreateRecord);
+        JsonRecordReader CreateReader() =>
+            new(file, encoding, new BadRecords(file, notes, isTolerant, warnings), CreateRecord);
 
         FileRecord CreateRecord(long number, ReadOnlyMemory<byte> json)
         {
@@ -44,13 +45,16 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
             }
 
             var fields = (Struct)data.Read(value, document.RootElement, "The object")!;
-            return new FileRecord(number, json.Length, value, fields, key, SchemaSettings.ExtractKey(key, fields), clock?.Read(fields));
+            return new FileRecord(
+                number, json.Length, value, fields, key, SchemaSettings.ExtractKey(key, fields), clock?.Read(fields));
         }
     }
 
-    private static DataException CreateNotAnObjectError() => new("This is no object. SpoolDirSchemaLessJsonSourceConnector reads values of any kind.");
+    private static DataException CreateNotAnObjectError() =>
+        new("This is no object. SpoolDirSchemaLessJsonSourceConnector reads values of any kind.");
 
-    private Schema InferSchema(OpenedFile file, Encoding encoding, BadRecords badRecords, CancellationToken cancellation)
+    private Schema InferSchema(
+        OpenedFile file, Encoding encoding, BadRecords badRecords, CancellationToken cancellation)
     {
         var guess = new JsonGuess();
         var fieldCount = 0;
@@ -77,12 +81,18 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 }
 
 /// <summary>JSON values of any kind, without a schema.</summary>
-/// <param name="areTexts">Whether the user's converter expects strings. Each value is then sent as its JSON text.</param>
+/// <param name="areTexts">
+/// Whether the user's converter expects strings. Each value is then sent as its JSON text.
+/// </param>
 internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isTolerant) : FileFormat
 {
     public static readonly IReadOnlyList<string> Names = [".json", ".jsonl", ".ndjson"];
 
-    public static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+    public static readonly JsonDocumentOptions Lenient = new()
+    {
+        CommentHandling = JsonCommentHandling.Skip,
+        AllowTrailingCommas = true,
+    };
 
     public override IReadOnlyList<string> Endings => Names;
 
@@ -113,6 +123,7 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
         }
 
         JsonRecordReader CreateReader(Func<long, ReadOnlyMemory<byte>, FileRecord> createRecord) =>
-            new(file, encoding, new BadRecords(file, notes, isTolerant, notices.Concat(rounded.GetWarnings())), createRecord);
+            new(file, encoding, new BadRecords(
+                file, notes, isTolerant, notices.Concat(rounded.GetWarnings())), createRecord);
     }
 }

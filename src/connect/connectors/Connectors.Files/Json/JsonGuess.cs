@@ -63,8 +63,9 @@ internal sealed class JsonGuess
                         fieldCount++;
                         if (fieldCount > MaxFields)
                         {
-                            throw new DataException($"There are more than {MaxFields} different fields. Give them in {SchemaConfig.Value}, or use "
-                                + "SpoolDirSchemaLessJsonSourceConnector.");
+                            throw new DataException(
+                                $"There are more than {MaxFields} different fields. Give them in {SchemaConfig.Value}, or use "
+                                    + "SpoolDirSchemaLessJsonSourceConnector.");
                         }
                     }
 
@@ -89,13 +90,14 @@ internal sealed class JsonGuess
     }
 
     /// <summary>A number that would lose digits becomes a string.</summary>
-    private static Kinds ClassifyNumber(NumberShapes shapes) => (shapes & (NumberShapes.Whole | NumberShapes.Point)) switch
-    {
-        NumberShapes.Whole | NumberShapes.Point => Kinds.Whole,
-        NumberShapes.Whole => Kinds.Long,
-        NumberShapes.Point => Kinds.Number,
-        _ => Kinds.Text,
-    };
+    private static Kinds ClassifyNumber(NumberShapes shapes) =>
+        (shapes & (NumberShapes.Whole | NumberShapes.Point)) switch
+        {
+            NumberShapes.Whole | NumberShapes.Point => Kinds.Whole,
+            NumberShapes.Whole => Kinds.Long,
+            NumberShapes.Point => Kinds.Number,
+            _ => Kinds.Text,
+        };
 
     /// <summary>A field with values of several types becomes a string that holds their JSON.</summary>
     private Schema InferSchema(string name) => (_kinds switch

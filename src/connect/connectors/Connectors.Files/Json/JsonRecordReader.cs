@@ -7,7 +7,8 @@ namespace Milena.Connectors.Files;
 /// <summary>Reads the values of a JSON file one by one.</summary>
 /// <param name="make">Makes a record from its number and its JSON.</param>
 internal sealed partial class JsonRecordReader(
-    OpenedFile file, Encoding encoding, BadRecords badRecords, Func<long, ReadOnlyMemory<byte>, FileRecord> make) : RecordReader
+    OpenedFile file, Encoding encoding, BadRecords badRecords, Func<long, ReadOnlyMemory<byte>, FileRecord> make)
+    : RecordReader
 {
     private readonly JsonSplitter _values = new(Charsets.OpenText(file, encoding), file.Rules);
     private long _recordNumber;
@@ -50,8 +51,8 @@ internal sealed partial class JsonRecordReader(
     public override void Dispose() => _values.Dispose();
 
     /// <summary>
-    /// Replaces each escaped half of a surrogate pair that stands alone with U+FFFD, because .NET refuses it. Programs write such halves when they
-    /// cut a text within an emoji.
+    /// Replaces each escaped half of a surrogate pair that stands alone with U+FFFD, because .NET refuses it. Programs
+    /// write such halves when they cut a text within an emoji.
     /// </summary>
     private static ReadOnlyMemory<byte> ReplaceLoneSurrogates(ReadOnlyMemory<byte> json)
     {

@@ -4,8 +4,8 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Splits a text into JSON values: the elements of an array, or consecutive values with or without line breaks. Only one value is in memory at a
-/// time.
+/// Splits a text into JSON values: the elements of an array, or consecutive values with or without line breaks. Only
+/// one value is in memory at a time.
 /// </summary>
 /// <param name="text">The text, in UTF-8.</param>
 internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposable
@@ -14,7 +14,11 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     private const int MaxValueLength = 64 << 20;
     private const byte RecordSeparator = 0x1E;
 
-    private static readonly JsonReaderOptions Lenient = new() { CommentHandling = JsonCommentHandling.Allow, AllowTrailingCommas = true };
+    private static readonly JsonReaderOptions Lenient = new()
+    {
+        CommentHandling = JsonCommentHandling.Allow,
+        AllowTrailingCommas = true,
+    };
 
     private byte[] _buffer = new byte[InitialBufferSize];
     private int _start;
@@ -98,8 +102,11 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
         }
     }
 
-    /// <summary>Removes the position from .NET's message: it counts from the start of the value, not of the file.</summary>
-    private static string GetMessageWithoutPosition(JsonException e) => e.Message.Split(" LineNumber:")[0].TrimEnd('.', ' ');
+    /// <summary>
+    /// Removes the position from .NET's message: it counts from the start of the value, not of the file.
+    /// </summary>
+    private static string GetMessageWithoutPosition(JsonException e) =>
+        e.Message.Split(" LineNumber:")[0].TrimEnd('.', ' ');
 
     /// <returns>0 if the buffer does not hold the whole value or comment.</returns>
     private int MeasureBufferedValue(bool isComment)
@@ -167,8 +174,8 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     }
 
     /// <summary>
-    /// Skips a malformed value. If each line has its own value, reading continues with the next line. Otherwise it ends, because parts of a value
-    /// could be mistaken for whole values.
+    /// Skips a malformed value. If each line has its own value, reading continues with the next line. Otherwise it
+    /// ends, because parts of a value could be mistaken for whole values.
     /// </summary>
     private DataException SkipMalformedValue(string reason)
     {

@@ -9,7 +9,8 @@ internal sealed class BinaryFormat : FileFormat
 
     public override IReadOnlyList<string> Endings { get; } = [];
 
-    public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation) => new Reader(file);
+    public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation) =>
+        new Reader(file);
 
     private sealed class Reader(OpenedFile file) : RecordReader
     {
@@ -32,7 +33,8 @@ internal sealed class BinaryFormat : FileFormat
             {
                 if (bytes.Length + count > MaxFileLength)
                 {
-                    throw new DataException($"{file.Name} is longer than {MaxFileLength} bytes, and cannot be one record.");
+                    throw new DataException(
+                        $"{file.Name} is longer than {MaxFileLength} bytes, and cannot be one record.");
                 }
 
                 bytes.Write(block, 0, count);

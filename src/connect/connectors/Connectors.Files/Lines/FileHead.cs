@@ -37,5 +37,6 @@ internal sealed class FileHead
         return _fullFingerprint;
     }
 
-    private static string ComputeFingerprint(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
+    private static string ComputeFingerprint(ReadOnlySpan<byte> bytes) =>
+        Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8));
 }

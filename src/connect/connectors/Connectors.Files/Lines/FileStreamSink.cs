@@ -14,7 +14,14 @@ public sealed class FileStreamSinkConnector : SinkConnector
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
     public override ConfigDefinition Config { get; } =
-        [new(File, ConfigType.String, "Destination filename.") { IsRequired = true, IsPath = true, Importance = ConfigImportance.High }];
+        [
+            new(File, ConfigType.String, "Destination filename.")
+            {
+                IsRequired = true,
+                IsPath = true,
+                Importance = ConfigImportance.High,
+            },
+        ];
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -22,7 +29,8 @@ public sealed class FileStreamSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new FileStreamSinkTask();
@@ -32,7 +40,10 @@ internal sealed class FileStreamSinkTask : SinkTask
 {
     private const int BufferBytes = 64 << 10;
 
-    /// <summary>A lock for each file. Several tasks append to the same file, and each must seek to its end and write in one step.</summary>
+    /// <summary>
+    /// A lock for each file. Several tasks append to the same file, and each must seek to its end and write in one
+    /// step.
+    /// </summary>
     private static readonly ConcurrentDictionary<string, Lock> LocksByPath = [];
 
     private Lock _mutex = new();
@@ -42,7 +53,8 @@ internal sealed class FileStreamSinkTask : SinkTask
     {
         var path = Path.GetFullPath(config.GetString(FileStreamSinkConnector.File));
         _mutex = LocksByPath.GetOrAdd(path, _ => new Lock());
-        _file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+        _file = new FileStream(
+            path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         lock (_mutex)
         {
             if (EndsWithinLine(path))
@@ -98,7 +110,8 @@ internal sealed class FileStreamSinkTask : SinkTask
 
         try
         {
-            using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var file = File.OpenHandle(
+                path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             Span<byte> last = stackalloc byte[1];
             return RandomAccess.Read(file, last, info.Length - 1) == 1 && last[0] != '\n';
         }

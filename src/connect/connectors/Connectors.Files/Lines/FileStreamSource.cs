@@ -22,7 +22,8 @@ public sealed class FileStreamSourceConnector : SourceConnector
     }
 
     /// <summary>Always makes one task, because there is only one file.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([_settings]);
 
     public override SourceTask CreateTask() => new FileStreamSourceTask();
@@ -30,7 +31,8 @@ public sealed class FileStreamSourceConnector : SourceConnector
     /// <summary>Always true: the offset is the exact position after a line.</summary>
     public override bool? IsExactlyOnce(ConfigValues config) => true;
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (partition.Count != 1 || !partition.ContainsKey(Name))
         {
@@ -39,13 +41,19 @@ public sealed class FileStreamSourceConnector : SourceConnector
 
         if (offset is not null && offset.GetValueOrDefault(LineOffset.Key) is not >= 0L)
         {
-            throw new ConnectException($"The offset of this connector is {{\"{LineOffset.Key}\": N}}, with the byte to go on at.");
+            throw new ConnectException(
+                $"The offset of this connector is {{\"{LineOffset.Key}\": N}}, with the byte to go on at.");
         }
     }
 
     internal static ConfigDefinition Definition() =>
     [
-        new(File, ConfigType.String, "Source filename.") { IsRequired = true, IsPath = true, Importance = ConfigImportance.High },
+        new(File, ConfigType.String, "Source filename.")
+        {
+            IsRequired = true,
+            IsPath = true,
+            Importance = ConfigImportance.High,
+        },
         new(Topic, ConfigType.String, "The topic that gets the lines.")
         {
             IsRequired = true,
@@ -77,10 +85,14 @@ internal sealed class FileStreamSourceTask : SourceTask
     private LineReader? _reader;
     private bool _hasReportedEncoding;
 
-    /// <summary>How far the file has been read, and the fingerprint of its first bytes. An offset that a user has set has no fingerprint.</summary>
+    /// <summary>
+    /// How far the file has been read, and the fingerprint of its first bytes. An offset that a user has set has no
+    /// fingerprint.
+    /// </summary>
     private (long Position, string? Print) _progress;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         _context = context;
         _path = config.GetString(FileStreamSourceConnector.File);
@@ -129,13 +141,15 @@ internal sealed class FileStreamSourceTask : SourceTask
             return [];
         }
 
-        // Check the file's first bytes after reading, because the file may have been truncated and rewritten during the read.
+        // Check the file's first bytes after reading, because the file may have been truncated and rewritten during the
+        // read.
         var head = ReadAndVerifyHead(_file!);
         var now = DateTimeOffset.UtcNow;
         CheckEncoding(head);
         _progress = (lines[^1].End, head.GetFingerprintBefore(lines[^1].End));
         return lines.ConvertAll(line =>
-            new SourceRecord(_partition, new LineOffset(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
+            new SourceRecord(
+                _partition, new LineOffset(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
     }
 
     /// <summary>Checks the file that has the path now. It may have replaced the file that is open.</summary>
@@ -145,7 +159,8 @@ internal sealed class FileStreamSourceTask : SourceTask
         FileStream? file;
         try
         {
-            file = new FileStream(_path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            file = new FileStream(
+                _path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -175,8 +190,8 @@ internal sealed class FileStreamSourceTask : SourceTask
     }
 
     /// <summary>
-    /// Checks that the file can be read as UTF-8, the only encoding of Kafka's connector. No other encoding is guessed: offsets count bytes, and a
-    /// guess would need the whole file, which is still growing.
+    /// Checks that the file can be read as UTF-8, the only encoding of Kafka's connector. No other encoding is guessed:
+    /// offsets count bytes, and a guess would need the whole file, which is still growing.
     /// </summary>
     /// <exception cref="ConnectException">The file is in UTF-16 or UTF-32.</exception>
     private void CheckEncoding(FileHead head)
@@ -190,7 +205,9 @@ internal sealed class FileStreamSourceTask : SourceTask
         if (!_hasReportedEncoding && _reader!.FirstInvalid is { } position)
         {
             _hasReportedEncoding = true;
-            _context.ReportStatus("encoding", $"{_path} is not in UTF-8 (the line at byte {position}): such letters arrive as U+FFFD. {Fix}");
+            _context.ReportStatus(
+                "encoding",
+                $"{_path} is not in UTF-8 (the line at byte {position}): such letters arrive as U+FFFD. {Fix}");
         }
     }
 

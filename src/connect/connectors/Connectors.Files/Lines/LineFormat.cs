@@ -15,7 +15,8 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
-        return new Reader(file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, notes, isTolerant, notices));
+        return new Reader(
+            file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, notes, isTolerant, notices));
     }
 
     private sealed class Reader(string file, Stream text, BadRecords badRecords) : RecordReader
@@ -48,7 +49,9 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
                 }
                 catch (InvalidDataException)
                 {
-                    badRecords.Add(new DataException($"{file}, line {_lineNumber}: it is longer than {MaxLineLength} bytes."), _lineNumber);
+                    badRecords.Add(
+                        new DataException($"{file}, line {_lineNumber}: it is longer than {MaxLineLength} bytes."),
+                        _lineNumber);
                     _lines.SkipLine();
                 }
             }

@@ -3,7 +3,8 @@ using System.Text;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Reads a growing file line by line, and tracks the position after each line. A line is returned only when its line break has been written.
+/// Reads a growing file line by line, and tracks the position after each line. A line is returned only when its line
+/// break has been written.
 /// </summary>
 /// <param name="position">The stream's position in the file.</param>
 internal sealed class LineReader(Stream stream, int maxLineBytes, long position = 0) : IDisposable

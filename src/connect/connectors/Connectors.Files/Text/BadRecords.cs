@@ -4,12 +4,15 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Handles the bad records of a file. With errors.tolerance=all they are left out and counted; otherwise the first one ends the reading.
+/// Handles the bad records of a file. With errors.tolerance=all they are left out and counted; otherwise the first one
+/// ends the reading.
 /// </summary>
-/// <param name="notes">Puts notices into the task's status. Null for a trial pass over the file, which reports nothing.</param>
+/// <param name="notes">
+/// Puts notices into the task's status. Null for a trial pass over the file, which reports nothing.
+/// </param>
 /// <param name="others">
-/// Further notices about the file, shown together with the count of bad records. <see cref="Report"/> enumerates this sequence again each time, so it
-/// may grow while the file is read.
+/// Further notices about the file, shown together with the count of bad records. <see cref="Report"/> enumerates this
+/// sequence again each time, so it may grow while the file is read.
 /// </param>
 internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool isTolerant, IEnumerable<string> others)
 {
@@ -18,13 +21,17 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
     private bool _isLogged;
 
     /// <summary>
-    /// Whether the reader must also check the records that it skips because an earlier run has read them. After a restart, the count of bad records
-    /// then still covers the whole file.
+    /// Whether the reader must also check the records that it skips because an earlier run has read them. After a
+    /// restart, the count of bad records then still covers the whole file.
     /// </summary>
     public bool ChecksSkipped => isTolerant;
 
-    /// <param name="cause">Its message begins with the file's name, the place in it and a colon, where the reader knows the place.</param>
-    /// <param name="number">That of the record. One that an earlier run has passed is counted in the notice, but is not reported again.</param>
+    /// <param name="cause">
+    /// Its message begins with the file's name, the place in it and a colon, where the reader knows the place.
+    /// </param>
+    /// <param name="number">
+    /// That of the record. One that an earlier run has passed is counted in the notice, but is not reported again.
+    /// </param>
     /// <exception cref="DataException">Bad records are not tolerated.</exception>
     public void Add(DataException cause, long number)
     {
@@ -62,7 +69,8 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
     }
 
     /// <summary>
-    /// Puts the count of bad records and the other notices into the task's status. The reader calls it again at the end of the file.
+    /// Puts the count of bad records and the other notices into the task's status. The reader calls it again at the end
+    /// of the file.
     /// </summary>
     /// <param name="last">One more notice; null for none.</param>
     public void Report(string? last = null)
@@ -76,6 +84,8 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
         }
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "A bad record is left out, and the task's status counts the others of its file: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning,
+        Message = "A bad record is left out, and the task's status counts the others of its file: {Reason}")]
     private static partial void Logged(ILogger log, string reason);
 }

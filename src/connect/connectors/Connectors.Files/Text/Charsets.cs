@@ -9,8 +9,8 @@ namespace Milena.Connectors.Files;
 internal static class Charsets
 {
     /// <summary>
-    /// For ISO character sets, the Windows code page for the same languages. A text with characters that the ISO set lacks is probably in that code
-    /// page.
+    /// For ISO character sets, the Windows code page for the same languages. A text with characters that the ISO set
+    /// lacks is probably in that code page.
     /// </summary>
     private static readonly Dictionary<string, string> WindowsCodePages = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -24,22 +24,37 @@ internal static class Charsets
     };
 
     /// <summary>
-    /// Stands for UTF-8 with invalid bytes. Such a file is transcoded to replace those bytes, because the JSON reader takes only valid UTF-8.
+    /// Stands for UTF-8 with invalid bytes. Such a file is transcoded to replace those bytes, because the JSON reader
+    /// takes only valid UTF-8.
     /// </summary>
     private static readonly UTF8Encoding DamagedUtf8 = new();
 
     /// <param name="given">The value of <paramref name="setting"/>; null to guess.</param>
     /// <param name="notices">What the user must know about the character set: one notice, or none.</param>
     /// <exception cref="DataException">The file is no text, or no character set fits it.</exception>
-    public static Encoding ResolveEncoding(OpenedFile file, Encoding? given, string setting, out IReadOnlyList<string> notices, CancellationToken cancellation)
+    public static Encoding ResolveEncoding(
+        OpenedFile file,
+        Encoding? given,
+        string setting,
+        out IReadOnlyList<string> notices,
+        CancellationToken cancellation)
     {
-        var (encoding, notice) = given is null ? GuessEncoding(file, setting, cancellation) : CheckEncoding(file, given, setting, cancellation);
+        var (encoding, notice) = given is null
+            ? GuessEncoding(file, setting, cancellation)
+            : CheckEncoding(file, given, setting, cancellation);
         notices = notice is null ? [] : [notice];
         return encoding;
     }
 
-    /// <summary>Finds the character set of a JSON or text file, and puts the notice about it into the status at once.</summary>
-    public static Encoding Of(OpenedFile file, Encoding? given, FileNotes notes, out IReadOnlyList<string> notices, CancellationToken cancellation)
+    /// <summary>
+    /// Finds the character set of a JSON or text file, and puts the notice about it into the status at once.
+    /// </summary>
+    public static Encoding Of(
+        OpenedFile file,
+        Encoding? given,
+        FileNotes notes,
+        out IReadOnlyList<string> notices,
+        CancellationToken cancellation)
     {
         var encoding = ResolveEncoding(file, given, SpoolConfig.Charset, out notices, cancellation);
         notes.Report(file.Name, notices.SingleOrDefault());
@@ -54,12 +69,13 @@ internal static class Charsets
             return OpenBytes(file, encoding);
         }
 
-        return OpenWithoutByteOrderMark(() => Encoding.CreateTranscodingStream(OpenBytes(file, encoding), encoding, Encoding.UTF8));
+        return OpenWithoutByteOrderMark(
+            () => Encoding.CreateTranscodingStream(OpenBytes(file, encoding), encoding, Encoding.UTF8));
     }
 
     /// <summary>
-    /// Opens the bytes without a UTF-8 byte order mark, whatever the character set is: programs may append rows in a code page to a file that begins
-    /// with this mark.
+    /// Opens the bytes without a UTF-8 byte order mark, whatever the character set is: programs may append rows in a
+    /// code page to a file that begins with this mark.
     /// </summary>
     private static Stream OpenBytes(OpenedFile file, Encoding encoding)
     {
@@ -72,7 +88,8 @@ internal static class Charsets
     {
         var text = open();
         Span<byte> start = stackalloc byte[3];
-        if (text.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length && start.SequenceEqual("\uFEFF"u8))
+        if (text.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length
+            && start.SequenceEqual("\uFEFF"u8))
         {
             return text;
         }
@@ -96,8 +113,10 @@ internal static class Charsets
         }
         catch (EncodingException e)
         {
-            // With a detector, the guess fails only for UTF-8 with invalid bytes. No character set reads all of such a file correctly.
-            if (InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid && (invalid.IsCutOff || file.MayBeDamaged))
+            // With a detector, the guess fails only for UTF-8 with invalid bytes. No character set reads all of such a
+            // file correctly.
+            if (InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid
+                && (invalid.IsCutOff || file.MayBeDamaged))
             {
                 return (DamagedUtf8, DescribeDamage(invalid));
             }
@@ -106,14 +125,16 @@ internal static class Charsets
         }
     }
 
-    private static (Encoding, string?) CheckEncoding(OpenedFile file, Encoding given, string setting, CancellationToken cancellation)
+    private static (Encoding, string?) CheckEncoding(
+        OpenedFile file, Encoding given, string setting, CancellationToken cancellation)
     {
         if (given is UTF8Encoding && InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid)
         {
             return (DamagedUtf8, DescribeDamage(invalid));
         }
 
-        if (given.IsSingleByte && EncodingGuess.FindGarbled(() => OpenBytes(file, given), given, cancellation) is { } word)
+        if (given.IsSingleByte
+            && EncodingGuess.FindGarbled(() => OpenBytes(file, given), given, cancellation) is { } word)
         {
             return (given, $"It has words in UTF-8, which {given.WebName} reads as '{word}': {setting} decides.");
         }

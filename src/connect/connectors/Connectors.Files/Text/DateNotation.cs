@@ -21,7 +21,8 @@ internal sealed record DateNotation(string Format, bool HasTime, DateOrder? Orde
         for (var i = 0; i < parts.Length; i++)
         {
             var (letter, count, literal, _) = parts[i];
-            // As in Java, a numeric field accepts any number of digits, unless another field follows it without a separator.
+            // As in Java, a numeric field accepts any number of digits, unless another field follows it without a
+            // separator.
             var hasFixedWidth = count > 1 && i + 1 < parts.Length && parts[i + 1].IsField;
             var width = hasFixedWidth ? 2 : 1;
             format.Append(letter switch
@@ -37,7 +38,8 @@ internal sealed record DateNotation(string Format, bool HasTime, DateOrder? Orde
                 'a' => "tt",
                 'X' or 'Z' => "K",
                 'z' => "'UTC'",
-                _ when char.IsAsciiLetter(letter) => throw new FormatException($"'{letter}' is not known in the format '{java}'"),
+                _ when char.IsAsciiLetter(letter) =>
+                    throw new FormatException($"'{letter}' is not known in the format '{java}'"),
                 _ => string.Concat(literal.Select(character => $"\\{character}")),
             });
         }

@@ -4,7 +4,9 @@ using Milena.Platform;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>The date and time formats that a connector knows. A set of them is a bit mask, with one bit for each format.</summary>
+/// <summary>
+/// The date and time formats that a connector knows. A set of them is a bit mask, with one bit for each format.
+/// </summary>
 internal sealed class DateNotations
 {
     private const int MaxLength = 40;
@@ -175,7 +177,9 @@ internal sealed class DateNotations
 
     private static DateNotation[] CreateForBothOrders(string format, bool hasTime) =>
     [
-        new(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, "d", "M"), hasTime, DateOrder.DayFirst),
-        new(string.Format(System.Globalization.CultureInfo.InvariantCulture, format, "M", "d"), hasTime, DateOrder.MonthFirst),
+        new(string.Format(
+            System.Globalization.CultureInfo.InvariantCulture, format, "d", "M"), hasTime, DateOrder.DayFirst),
+        new(string.Format(
+            System.Globalization.CultureInfo.InvariantCulture, format, "M", "d"), hasTime, DateOrder.MonthFirst),
     ];
 }

@@ -33,7 +33,8 @@ internal static class NumberNotation
     private const long MaxExactInteger = 1L << 53;
 
     /// <summary>
-    /// Finds the formats in which the text is a number. Digits with leading zeros fit none, because they are codes, such as postal codes.
+    /// Finds the formats in which the text is a number. Digits with leading zeros fit none, because they are codes,
+    /// such as postal codes.
     /// </summary>
     public static NumberShapes GetShapes(ReadOnlySpan<byte> text)
     {
@@ -66,7 +67,10 @@ internal static class NumberNotation
     public static bool HasSpaces(ReadOnlySpan<byte> number) =>
         number.Contains((byte)' ') || number.IndexOf("\u00A0"u8) >= 0 || number.IndexOf("\u202F"u8) >= 0;
 
-    /// <summary>Rewrites the minus of typesetters (U+2212, U+2013) and the trailing minus of accounting programs as a leading hyphen.</summary>
+    /// <summary>
+    /// Rewrites the minus of typesetters (U+2212, U+2013) and the trailing minus of accounting programs as a leading
+    /// hyphen.
+    /// </summary>
     public static ReadOnlySpan<byte> NormalizeMinus(ReadOnlySpan<byte> text) => text switch
     {
         [0xE2, 0x88, 0x92, ..] or [0xE2, 0x80, 0x93, ..] => (byte[])[(byte)'-', .. text[3..]],
@@ -74,7 +78,9 @@ internal static class NumberNotation
         _ => text,
     };
 
-    /// <summary>Whether a text is a number with a currency sign, a percent sign or an accountant's parentheses.</summary>
+    /// <summary>
+    /// Whether a text is a number with a currency sign, a percent sign or an accountant's parentheses.
+    /// </summary>
     public static bool IsAmount(ReadOnlySpan<byte> text) => GetShapes(text.Trim("$€£¥%()- \u00A0"u8)) != 0;
 
     public static bool TryParseWhole(ReadOnlySpan<byte> text, out long number) =>
@@ -96,7 +102,8 @@ internal static class NumberNotation
 
     /// <summary>Rewrites a number with a decimal point and without thousands separators.</summary>
     /// <returns>False if the text is not a number with this decimal sign.</returns>
-    public static bool TryNormalize(ReadOnlySpan<byte> text, char point, Span<byte> plain, out int length, out int significant)
+    public static bool TryNormalize(
+        ReadOnlySpan<byte> text, char point, Span<byte> plain, out int length, out int significant)
     {
         length = 0;
         significant = 0;
@@ -203,7 +210,8 @@ internal static class NumberNotation
         var digits = number[0] == '-' ? number[1..] : number;
         var hasLeadingZero = digits is [(byte)'0', >= (byte)'0' and <= (byte)'9', ..];
         if (hasLeadingZero
-            || !double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) || !double.IsFinite(value))
+            || !double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
+            || !double.IsFinite(value))
         {
             return false;
         }
@@ -219,14 +227,18 @@ internal static class NumberNotation
             && GetMantissa(text).SequenceEqual(GetMantissa(written[..length]));
     }
 
-    /// <summary>The part before the exponent. Exponents are not compared, because 1e-07 and 1E-7 are the same number.</summary>
+    /// <summary>
+    /// The part before the exponent. Exponents are not compared, because 1e-07 and 1E-7 are the same number.
+    /// </summary>
     private static ReadOnlySpan<byte> GetMantissa(ReadOnlySpan<byte> number)
     {
         var end = number.IndexOfAny((byte)'e', (byte)'E');
         return end >= 0 ? number[..end] : number;
     }
 
-    /// <summary>Skips a thousands separator: a point, a comma, one of three kinds of space, or one of two kinds of apostrophe.</summary>
+    /// <summary>
+    /// Skips a thousands separator: a point, a comma, one of three kinds of space, or one of two kinds of apostrophe.
+    /// </summary>
     /// <returns>The last byte of the separator; 0 if there is none.</returns>
     private static byte SkipGroupSeparator(ReadOnlySpan<byte> text, char point, ref int index)
     {

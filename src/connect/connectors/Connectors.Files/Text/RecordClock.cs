@@ -20,7 +20,8 @@ internal sealed class RecordClock(string name, DateNotations dates)
         if (value.FieldOf(field) is null)
         {
             var names = string.Join(", ", value.Fields.Select(known => known.Name));
-            throw new DataException($"There is no field '{field}', which {SchemaConfig.TimestampField} names. There are {names}.");
+            throw new DataException(
+                $"There is no field '{field}', which {SchemaConfig.TimestampField} names. There are {names}.");
         }
 
         return new RecordClock(field, schemas.Dates);
@@ -32,7 +33,8 @@ internal sealed class RecordClock(string name, DateNotations dates)
         DateTime time => new DateTimeOffset(time, TimeSpan.Zero),
         DateOnly date => new DateTimeOffset(date, TimeOnly.MinValue, TimeSpan.Zero),
         long milliseconds and >= 0 and < Year10000EpochMs => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds),
-        string text when dates.TryParse(null, Encoding.UTF8.GetBytes(text), out var time) => new DateTimeOffset(time, TimeSpan.Zero),
+        string text when dates.TryParse(null, Encoding.UTF8.GetBytes(text), out var time) =>
+            new DateTimeOffset(time, TimeSpan.Zero),
         string text => throw CreateFieldError($"'{text}', {dates.ExplainFailure(Encoding.UTF8.GetBytes(text))}"),
         null => throw CreateFieldError("no value, and that is no time."),
         var other => throw CreateFieldError($"'{other}', and that is no time."),

@@ -18,7 +18,13 @@ internal enum FieldTypes
 /// <param name="Key">The schema of keys; null if it is generated from <paramref name="KeyFields"/>.</param>
 /// <param name="TimestampField">Null if the record's timestamp does not come from a field.</param>
 internal sealed record SchemaSettings(
-    Schema? Value, Schema? Key, IReadOnlyList<string> KeyFields, string KeyName, string ValueName, FieldTypes Types, string? TimestampField,
+    Schema? Value,
+    Schema? Key,
+    IReadOnlyList<string> KeyFields,
+    string KeyName,
+    string ValueName,
+    FieldTypes Types,
+    string? TimestampField,
     DateNotations Dates)
 {
     public static SchemaSettings FromConfig(ConfigValues config, TimestampMode timestamps)
@@ -63,7 +69,9 @@ internal sealed record SchemaSettings(
         return KeepsSchemas(config.Settings) ? FieldTypes.All : FieldTypes.Plain;
     }
 
-    /// <summary>Whether the converter writes schemas. Without its schema, a date would arrive as a bare number.</summary>
+    /// <summary>
+    /// Whether the converter writes schemas. Without its schema, a date would arrive as a bare number.
+    /// </summary>
     private static bool KeepsSchemas(IReadOnlyDictionary<string, string?> settings)
     {
         var converter = settings.GetValueOrDefault("value.converter");

@@ -5,12 +5,14 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Schemas as users write them for this connector: <c>{"name": "User", "type": "STRUCT", "fieldSchemas": {"id": {"type": "INT64", "isOptional":
+/// Schemas as users write them for this connector: <c>{"name": "User", "type": "STRUCT", "fieldSchemas": {"id":
+/// {"type": "INT64", "isOptional":
 /// false}}}</c>.
 /// </summary>
 internal static class WrittenSchema
 {
-    private const string Example = """A schema is written as {"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT64"}}}.""";
+    private const string Example =
+        """A schema is written as {"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT64"}}}.""";
 
     private static readonly Dictionary<string, SchemaType> LogicalTypesByName = new()
     {
@@ -66,8 +68,10 @@ internal static class WrittenSchema
             Name = name,
             Doc = FindString(json, "doc"),
             Version = ReadVersion(json),
-            IsOptional = json.TryGetProperty("isOptional", out var optional) && optional.ValueKind == JsonValueKind.True,
-            Parameters = GetMembers(json, "parameters").ToDictionary(member => member.Name, member => member.Value.ToString()),
+            IsOptional = json.TryGetProperty("isOptional", out var optional)
+                && optional.ValueKind == JsonValueKind.True,
+            Parameters = GetMembers(json, "parameters")
+                .ToDictionary(member => member.Name, member => member.Value.ToString()),
             KeySchema = ReadNestedSchema("keySchema"),
             ValueSchema = ReadNestedSchema("valueSchema"),
             Fields = [.. GetMembers(json, "fieldSchemas").Select(ReadField)],
@@ -85,7 +89,9 @@ internal static class WrittenSchema
         return schema;
 
         Schema? ReadNestedSchema(string property) =>
-            json.TryGetProperty(property, out var inner) && inner.ValueKind == JsonValueKind.Object ? Read(inner, place) : null;
+            json.TryGetProperty(property, out var inner) && inner.ValueKind == JsonValueKind.Object
+                ? Read(inner, place)
+                : null;
     }
 
     private static Field ReadField(JsonProperty member) =>
@@ -111,7 +117,8 @@ internal static class WrittenSchema
         {
             return (schema.Name, schema.Type) switch
             {
-                (not null, not SchemaType.String) => throw new DataException($"A default is not supported for {schema} ({place})."),
+                (not null, not SchemaType.String) =>
+                    throw new DataException($"A default is not supported for {schema} ({place})."),
                 (_, SchemaType.String) => text,
                 (_, SchemaType.Boolean) => bool.Parse(text),
                 (_, SchemaType.Int8) => sbyte.Parse(text, CultureInfo.InvariantCulture),
@@ -130,5 +137,7 @@ internal static class WrittenSchema
     }
 
     private static string? FindString(JsonElement json, string property) =>
-        json.TryGetProperty(property, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+        json.TryGetProperty(property, out var value) && value.ValueKind == JsonValueKind.String
+            ? value.GetString()
+            : null;
 }

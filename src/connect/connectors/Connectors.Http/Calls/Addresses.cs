@@ -15,7 +15,8 @@ internal static class Addresses
     }
 
     /// <summary>
-    /// Checks that placeholders come only after the host. Otherwise a record or a response could send requests with the user's password anywhere.
+    /// Checks that placeholders come only after the host. Otherwise a record or a response could send requests with the
+    /// user's password anywhere.
     /// </summary>
     /// <exception cref="ConfigException">The template has no host, or a placeholder in its host.</exception>
     public static void CheckTemplate(string setting, Template template)
@@ -26,14 +27,16 @@ internal static class Addresses
         var hasCompleteHost = fixedPrefix.Split('/', '?') is [_, "", { Length: > 0 }, _, ..];
         if (firstPlaceholder >= 0 && !hasCompleteHost)
         {
-            throw new ConfigException($"{setting} must have its host before the first value, as in https://example.org/${{key}}.");
+            throw new ConfigException(
+                $"{setting} must have its host before the first value, as in https://example.org/${{key}}.");
         }
 
         Parse(setting, fixedPrefix);
     }
 
     /// <summary>
-    /// Whether two addresses belong to one service and so may get the same secrets. An upgrade from HTTP to HTTPS on the default ports counts.
+    /// Whether two addresses belong to one service and so may get the same secrets. An upgrade from HTTP to HTTPS on
+    /// the default ports counts.
     /// </summary>
     public static bool AreSameService(Uri known, Uri other)
     {
@@ -51,7 +54,9 @@ internal static class Addresses
         return isUpgrade && known.IsDefaultPort && other.IsDefaultPort;
     }
 
-    /// <summary>Refuses a path segment of one or two dots. It would lead to another path, and no encoding prevents that.</summary>
+    /// <summary>
+    /// Refuses a path segment of one or two dots. It would lead to another path, and no encoding prevents that.
+    /// </summary>
     /// <exception cref="DataException">The address has such a segment.</exception>
     public static void RejectDotSegments(string address)
     {

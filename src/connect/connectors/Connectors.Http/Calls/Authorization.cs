@@ -4,7 +4,10 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>The value of the <c>Authorization</c> header: none, a fixed value, or a token that is fetched from a service and renewed.</summary>
+/// <summary>
+/// The value of the <c>Authorization</c> header: none, a fixed value, or a token that is fetched from a service and
+/// renewed.
+/// </summary>
 internal sealed class Authorization : IDisposable
 {
     private const int MaxTokenResponseBytes = 1 << 20;
@@ -12,7 +15,9 @@ internal sealed class Authorization : IDisposable
     /// <summary>The lifetime assumed for a token if the service does not state one.</summary>
     private static readonly TimeSpan DefaultLifetime = TimeSpan.FromMinutes(5);
 
-    /// <summary>A token is renewed this long before it expires, to allow for clock differences and slow requests.</summary>
+    /// <summary>
+    /// A token is renewed this long before it expires, to allow for clock differences and slow requests.
+    /// </summary>
     private static readonly TimeSpan RenewalMargin = TimeSpan.FromSeconds(30);
 
     private readonly string? _header;
@@ -43,7 +48,8 @@ internal sealed class Authorization : IDisposable
 
     public static Authorization Basic(string user, string password) => Fixed(BasicHeader(user, password));
 
-    public static string BasicHeader(string user, string password) => $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}";
+    public static string BasicHeader(string user, string password) =>
+        $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}";
 
     public static Authorization Fixed(string header) => new(header.Trim(), null, null);
 
@@ -70,7 +76,9 @@ internal sealed class Authorization : IDisposable
 
     public void Dispose() => _caller?.Dispose();
 
-    /// <summary>Fetches a token. Until the service has issued one, a failed request is followed by one with the other header.</summary>
+    /// <summary>
+    /// Fetches a token. Until the service has issued one, a failed request is followed by one with the other header.
+    /// </summary>
     private async Task RenewTokenAsync(TokenSource source, CancellationToken cancellation)
     {
         try
@@ -101,10 +109,12 @@ internal sealed class Authorization : IDisposable
         }
 
         using var json = response.ReadJson();
-        if (json.RootElement.ValueKind != JsonValueKind.Object || !json.RootElement.TryGetProperty(source.TokenProperty, out var token)
+        if (json.RootElement.ValueKind != JsonValueKind.Object
+            || !json.RootElement.TryGetProperty(source.TokenProperty, out var token)
             || token.ValueKind != JsonValueKind.String)
         {
-            throw new ConnectException($"The response of {response.Service} has no access token '{source.TokenProperty}'.");
+            throw new ConnectException(
+                $"The response of {response.Service} has no access token '{source.TokenProperty}'.");
         }
 
         var lifetime = ReadLifetime(json.RootElement);
@@ -135,10 +145,20 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
     public string? OtherHeader { get; init; }
 
     /// <summary>The client credentials of OAuth 2.0, with the names that a service wants for them.</summary>
-    /// <param name="isInHeader">Whether id and secret are sent in the header <c>Authorization</c>, and not in the form.</param>
+    /// <param name="isInHeader">
+    /// Whether id and secret are sent in the header <c>Authorization</c>, and not in the form.
+    /// </param>
     public static TokenSource ClientCredentials(
-        Uri address, string id, string secret, string? scope, bool isInHeader, string tokenProperty = "access_token", string idName = "client_id",
-        string secretName = "client_secret", string grantName = "grant_type", string grant = "client_credentials")
+        Uri address,
+        string id,
+        string secret,
+        string? scope,
+        bool isInHeader,
+        string tokenProperty = "access_token",
+        string idName = "client_id",
+        string secretName = "client_secret",
+        string grantName = "grant_type",
+        string grant = "client_credentials")
     {
         List<(string Name, string Value)> form = [(grantName, grant)];
         if (!string.IsNullOrWhiteSpace(scope))
@@ -151,7 +171,8 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
             form.AddRange([(idName, id), (secretName, secret)]);
         }
 
-        // RFC 6749, 2.3.1 has id and secret form-encoded in the header too. Some services do not decode them, and need them as they are.
+        // RFC 6749, 2.3.1 has id and secret form-encoded in the header too. Some services do not decode them, and need
+        // them as they are.
         var encoded = Authorization.BasicHeader(Uri.EscapeDataString(id), Uri.EscapeDataString(secret));
         var unencoded = Authorization.BasicHeader(id, secret);
         var header = isInHeader ? encoded : null;
@@ -165,7 +186,8 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
 
     public HttpCall ToCall()
     {
-        List<KeyValuePair<string, string>> headers = [new("Content-Type", MediaType), new("Accept", "application/json")];
+        List<KeyValuePair<string, string>> headers =
+            [new("Content-Type", MediaType), new("Accept", "application/json")];
         if (Header is not null)
         {
             headers.Add(new("Authorization", Header));

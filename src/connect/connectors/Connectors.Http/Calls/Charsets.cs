@@ -6,7 +6,8 @@ namespace Milena.Connectors.Http;
 /// <summary>Bodies in other character sets than UTF-8.</summary>
 internal static class Charsets
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 =
+        new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <param name="charset">As in <c>Content-Type</c>; null for UTF-8.</param>
     /// <returns>Without a byte order mark.</returns>

@@ -3,8 +3,13 @@ namespace Milena.Connectors.Http;
 /// <summary>Headers in a setting: <c>Name: Value, Name2: Value2</c>.</summary>
 internal static class HeaderList
 {
-    /// <summary>Parses the headers. A part without a colon belongs to the previous value, as in <c>Accept: text/html, application/json</c>.</summary>
-    /// <exception cref="ConfigException">There is a value without a name. The message does not show it: it may be a secret.</exception>
+    /// <summary>
+    /// Parses the headers. A part without a colon belongs to the previous value, as in
+    /// <c>Accept: text/html, application/json</c>.
+    /// </summary>
+    /// <exception cref="ConfigException">
+    /// There is a value without a name. The message does not show it: it may be a secret.
+    /// </exception>
     public static IReadOnlyList<KeyValuePair<string, string>> Parse(string setting, string text, char separator)
     {
         var headers = new List<KeyValuePair<string, string>>();
@@ -22,7 +27,8 @@ internal static class HeaderList
             }
             else
             {
-                throw new ConfigException($"{setting} must have headers such as Accept: application/json, with '{separator}' between them.");
+                throw new ConfigException(
+                    $"{setting} must have headers such as Accept: application/json, with '{separator}' between them.");
             }
         }
 
@@ -30,7 +36,8 @@ internal static class HeaderList
     }
 
     /// <summary>A value without line breaks and other control characters: they would begin another header.</summary>
-    public static string ReplaceControlCharacters(string value) => new([.. value.Select(character => char.IsControl(character) ? ' ' : character)]);
+    public static string ReplaceControlCharacters(string value) =>
+        new([.. value.Select(character => char.IsControl(character) ? ' ' : character)]);
 
     private static bool IsTokenCharacter(char character) =>
         char.IsAsciiLetterOrDigit(character) || "!#$%&'*+-.^_`|~".Contains(character, StringComparison.Ordinal);

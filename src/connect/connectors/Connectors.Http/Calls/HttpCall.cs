@@ -36,13 +36,23 @@ internal sealed record HttpCall(HttpMethod Method, Uri Address)
 /// <param name="RetryAfter">The pause that the service asks for; zero for none.</param>
 /// <param name="NextLink">From the header <c>Link</c>; null for none.</param>
 internal sealed record HttpResponse(
-    int Status, string Reason, string Service, string? MediaType, string? Charset, byte[] Body, TimeSpan RetryAfter, Uri Address, Uri? NextLink)
+    int Status,
+    string Reason,
+    string Service,
+    string? MediaType,
+    string? Charset,
+    byte[] Body,
+    TimeSpan RetryAfter,
+    Uri Address,
+    Uri? NextLink)
 {
     private const int MaxExcerptLength = 200;
 
     public bool IsSuccess => Status is >= 200 and < 300;
 
-    /// <summary>The error for a response that the caller cannot use. It is retriable if the same request may succeed later.</summary>
+    /// <summary>
+    /// The error for a response that the caller cannot use. It is retriable if the same request may succeed later.
+    /// </summary>
     public ConnectException ToError(string prefix = "")
     {
         var message = $"{prefix}{this}";
@@ -54,7 +64,9 @@ internal sealed record HttpResponse(
         return new ConnectException(message);
     }
 
-    /// <summary>A description for the connector's status: <c>http://host responded with 404 Not Found: no such page</c>.</summary>
+    /// <summary>
+    /// A description for the connector's status: <c>http://host responded with 404 Not Found: no such page</c>.
+    /// </summary>
     public override string ToString()
     {
         var details = Body.Length == 0 ? "" : $": {Excerpt()}";
@@ -65,7 +77,8 @@ internal sealed record HttpResponse(
     public string Excerpt()
     {
         const int MaxBytesPerCharacter = 4;
-        var text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, MaxBytesPerCharacter * MaxExcerptLength)));
+        var text = Encoding.UTF8.GetString(
+            Body.AsSpan(0, Math.Min(Body.Length, MaxBytesPerCharacter * MaxExcerptLength)));
         var words = HeaderList.ReplaceControlCharacters(text).Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var line = string.Join(' ', words);
         return line.Length > MaxExcerptLength ? $"{line[..MaxExcerptLength]}…" : line;
@@ -81,7 +94,8 @@ internal sealed record HttpResponse(
         catch (Exception e) when (e is JsonException or DecoderFallbackException)
         {
             throw new ConnectException(
-                $"{Service} responded with {Status} and {MediaType ?? "a body of no type"} that is no JSON: {Excerpt()}", e);
+                $"{Service} responded with {Status} and {MediaType ?? "a body of no type"} that is no JSON: {Excerpt()}",
+                e);
         }
     }
 }

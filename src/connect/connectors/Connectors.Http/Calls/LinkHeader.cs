@@ -16,7 +16,8 @@ internal static partial class LinkHeader
         foreach (Match link in Links().Matches(string.Join(',', values)))
         {
             var relations = link.Groups["rel"].Value.Trim('"').Split(' ');
-            if (relations.Contains("next", StringComparer.OrdinalIgnoreCase) && Uri.TryCreate(address, link.Groups["target"].Value, out var next))
+            if (relations.Contains("next", StringComparer.OrdinalIgnoreCase)
+                && Uri.TryCreate(address, link.Groups["target"].Value, out var next))
             {
                 return next;
             }
@@ -26,6 +27,8 @@ internal static partial class LinkHeader
     }
 
     [GeneratedRegex(
-        """<(?<target>[^<>]*)>[^<]*?;\s*rel\s*=\s*(?<rel>"[^"]*"|[^\s;,"]+)""", RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture, 1000)]
+        """<(?<target>[^<>]*)>[^<]*?;\s*rel\s*=\s*(?<rel>"[^"]*"|[^\s;,"]+)""",
+        RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture,
+        1000)]
     private static partial Regex Links();
 }

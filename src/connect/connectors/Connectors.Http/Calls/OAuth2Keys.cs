@@ -20,10 +20,17 @@ internal static class OAuth2Keys
         new(Url, ConfigType.String, "The address that gives tokens, for OAuth2.") { Group = "Authentication" },
         new(Id, ConfigType.String, "The client's id.") { Group = "Authentication" },
         new(Secret, ConfigType.Password, "The client's secret.") { Group = "Authentication" },
-        new(Scope, ConfigType.String, "The scope that is asked for.") { Group = "Authentication", Importance = ConfigImportance.Low },
+        new(Scope, ConfigType.String, "The scope that is asked for.")
+        {
+            Group = "Authentication",
+            Importance = ConfigImportance.Low,
+        },
         new(Mode, ConfigType.String, "Whether id and secret are sent in a header or in the form.")
         {
-            Default = "HEADER", Group = "Authentication", Importance = ConfigImportance.Low, AllowedValues = ["HEADER", "URL"]
+            Default = "HEADER",
+            Group = "Authentication",
+            Importance = ConfigImportance.Low,
+            AllowedValues = ["HEADER", "URL"]
         },
         new(TokenProperty, ConfigType.String, "The member of the response with the token.")
         {
@@ -33,7 +40,12 @@ internal static class OAuth2Keys
         {
             Default = "grant_type", Group = "Authentication", Importance = ConfigImportance.Low
         },
-        new(Grant, ConfigType.String, "The grant.") { Default = "client_credentials", Group = "Authentication", Importance = ConfigImportance.Low },
+        new(Grant, ConfigType.String, "The grant.")
+        {
+            Default = "client_credentials",
+            Group = "Authentication",
+            Importance = ConfigImportance.Low,
+        },
         new(IdProperty, ConfigType.String, "The name of the form's field for the id.")
         {
             Default = "client_id", Group = "Authentication", Importance = ConfigImportance.Low
@@ -46,7 +58,8 @@ internal static class OAuth2Keys
 
     /// <param name="url">The token address, if the user has set it through another setting.</param>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    public static TokenSource Read(ConfigValues config, string? url = null, string? tokenProperty = null, string? mode = null) =>
+    public static TokenSource Read(
+        ConfigValues config, string? url = null, string? tokenProperty = null, string? mode = null) =>
         TokenSource.ClientCredentials(
             address: Addresses.Parse(Url, url ?? config.GetString(Url)),
             id: config.GetString(Id),

@@ -8,15 +8,23 @@ namespace Milena.Connectors.Http;
 /// <param name="FollowsRedirects">Whether a response that names another address is followed.</param>
 /// <param name="TrustsAll">Whether the certificates of services are not checked.</param>
 internal sealed record HttpCallerOptions(
-    TimeSpan ConnectTimeout, TimeSpan ResponseTimeout, long MaxResponseBytes, IWebProxy? Proxy = null, bool FollowsRedirects = true,
+    TimeSpan ConnectTimeout,
+    TimeSpan ResponseTimeout,
+    long MaxResponseBytes,
+    IWebProxy? Proxy = null,
+    bool FollowsRedirects = true,
     bool TrustsAll = false)
 {
     public TimeSpan ConnectionTtl { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The setting that a user changes when a response is larger than <see cref="MaxResponseBytes"/>.</summary>
+    /// <summary>
+    /// The setting that a user changes when a response is larger than <see cref="MaxResponseBytes"/>.
+    /// </summary>
     public string LimitSetting { get; init; } = "";
 
-    /// <summary>The setting that a user changes when a response takes longer than <see cref="ResponseTimeout"/>.</summary>
+    /// <summary>
+    /// The setting that a user changes when a response takes longer than <see cref="ResponseTimeout"/>.
+    /// </summary>
     public string TimeoutSetting { get; init; } = "";
 
     /// <summary>Whether a larger response is truncated instead of being an error.</summary>
@@ -47,11 +55,13 @@ internal sealed class ServiceCaller : IDisposable
             KeepsCookies = false,
             Tls = options.TrustsAll ? HttpClientFactory.CreateUnverifiedTls() : null,
         };
-        _client = HttpClientFactory.CreateClient(handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
+        _client = HttpClientFactory.CreateClient(
+            handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
     }
 
     /// <summary>Scheme, host and port.</summary>
-    public static string ServiceOf(Uri address) => address.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+    public static string ServiceOf(Uri address) =>
+        address.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
     /// <returns>The response, whatever its status.</returns>
     /// <exception cref="RetriableException">The service cannot be reached, or does not respond in time.</exception>
@@ -94,12 +104,15 @@ internal sealed class ServiceCaller : IDisposable
         _authorization.Dispose();
     }
 
-    /// <summary>Follows a redirect. Another host gets no headers except Accept, because they may hold secrets.</summary>
+    /// <summary>
+    /// Follows a redirect. Another host gets no headers except Accept, because they may hold secrets.
+    /// </summary>
     private static HttpCall CreateRedirectedCall(HttpCall call, HttpResponse response, Uri location)
     {
         if (location.Scheme != call.Address.Scheme && location.Scheme != Uri.UriSchemeHttps)
         {
-            throw new ConnectException($"{response.Service} redirects to {location.Scheme}://{location.Authority}, which is not encrypted.");
+            throw new ConnectException(
+                $"{response.Service} redirects to {location.Scheme}://{location.Authority}, which is not encrypted.");
         }
 
         var keepsBody = response.Status is 307 or 308;
@@ -128,7 +141,8 @@ internal sealed class ServiceCaller : IDisposable
         }
     }
 
-    private async Task<(HttpResponse Response, Uri? Location)> SendOnceAsync(HttpCall call, bool isOriginalService, CancellationToken cancellation)
+    private async Task<(HttpResponse Response, Uri? Location)> SendOnceAsync(
+        HttpCall call, bool isOriginalService, CancellationToken cancellation)
     {
         var service = ServiceOf(call.Address);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -142,7 +156,8 @@ internal sealed class ServiceCaller : IDisposable
                 message.Headers.TryAddWithoutValidation("Authorization", header);
             }
 
-            using var response = await _client.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, deadline.Token);
+            using var response =
+                await _client.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, deadline.Token);
             deadline.CancelAfter(_options.ResponseTimeout);
             var type = response.Content.Headers.ContentType;
             var result = new HttpResponse(
@@ -160,7 +175,8 @@ internal sealed class ServiceCaller : IDisposable
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
             throw new RetriableException(
-                $"{service} does not respond within {_options.ResponseTimeout.TotalSeconds:0.###} s ({_options.TimeoutSetting}).", e);
+                $"{service} does not respond within {_options.ResponseTimeout.TotalSeconds:0.###} s ({_options.TimeoutSetting}).",
+                e);
         }
         catch (HttpRequestException e)
         {
@@ -172,7 +188,8 @@ internal sealed class ServiceCaller : IDisposable
         }
     }
 
-    private async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, string service, CancellationTokenSource deadline)
+    private async Task<byte[]> ReadBodyAsync(
+        HttpResponseMessage response, string service, CancellationTokenSource deadline)
     {
         await using var stream = await response.Content.ReadAsStreamAsync(deadline.Token);
         using var body = new MemoryStream();

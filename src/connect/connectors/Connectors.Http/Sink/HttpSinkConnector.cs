@@ -11,7 +11,8 @@ public sealed class HttpSinkConnector : SinkConnector
 
     public override ConfigDefinition Config { get; } = SinkKeys.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new(
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) => new(
     [
         .. ConfigChecks.ProblemsOf(SinkKeys.Url, () => SinkSettings.From(config)),
         .. ConfigChecks.ProblemsOf(SinkKeys.AuthType, () => SinkSettings.Connect(config).Dispose()),
@@ -23,7 +24,8 @@ public sealed class HttpSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new HttpSinkTask();

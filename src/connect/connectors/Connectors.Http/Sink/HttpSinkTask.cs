@@ -3,8 +3,8 @@ using System.Net;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// Sends records one request after the other, to keep each partition's order. Records that the service refuses are rejected; while it is unavailable,
-/// the same records are retried.
+/// Sends records one request after the other, to keep each partition's order. Records that the service refuses are
+/// rejected; while it is unavailable, the same records are retried.
 /// </summary>
 internal sealed class HttpSinkTask() : BatchSinkTask("service")
 {
@@ -31,7 +31,8 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
 
     protected override async Task WriteAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
-        foreach (var partition in records.GroupBy(record => new SinkPartition(record.Origin.Topic, record.Origin.Partition)))
+        foreach (var partition in records.GroupBy(
+            record => new SinkPartition(record.Origin.Topic, record.Origin.Partition)))
         {
             await WritePartitionAsync(partition, cancellation);
         }
@@ -117,7 +118,8 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
         throw response.Status switch
         {
             var status when _settings.RejectCodes.Contains(status) => new BatchRejectedException($"{response}"),
-            var status when _settings.RetryCodes.Contains(status) => new RetriableException($"{response}") { RetryAfter = response.RetryAfter },
+            var status when _settings.RetryCodes.Contains(status) =>
+                new RetriableException($"{response}") { RetryAfter = response.RetryAfter },
             var status when IsCausedByRecords(status) => new BatchRejectedException($"{response}"),
             >= 300 and < 400 => new ConnectException(
                 $"{response.Service} redirects requests ({response.Status}). Records are not sent after it: set the new address in {SinkKeys.Url}."),
@@ -130,7 +132,8 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
     {
         HttpStatusCode.BadRequest or HttpStatusCode.Conflict => true,
         HttpStatusCode.RequestEntityTooLarge or HttpStatusCode.UnprocessableEntity => true,
-        HttpStatusCode.NotFound or HttpStatusCode.Gone or HttpStatusCode.RequestUriTooLong => _requests.HasDataInAddress,
+        HttpStatusCode.NotFound or HttpStatusCode.Gone or HttpStatusCode.RequestUriTooLong =>
+            _requests.HasDataInAddress,
         HttpStatusCode.PreconditionFailed or HttpStatusCode.RequestHeaderFieldsTooLarge => _requests.HasDataInHeaders,
         _ => false,
     };

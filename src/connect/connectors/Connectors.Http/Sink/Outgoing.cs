@@ -4,16 +4,25 @@ namespace Milena.Connectors.Http;
 
 /// <summary>A record as it is sent. Records with the same address and headers fit into one request.</summary>
 internal sealed record Outgoing(
-    SinkRecord Record, HttpMethod Method, Uri Address, IReadOnlyList<KeyValuePair<string, string>> Headers, ReadOnlyMemory<byte> Body)
+    SinkRecord Record,
+    HttpMethod Method,
+    Uri Address,
+    IReadOnlyList<KeyValuePair<string, string>> Headers,
+    ReadOnlyMemory<byte> Body)
 {
     public bool CanShareRequestWith(Outgoing other) =>
-        Method != HttpMethod.Delete && Method == other.Method && Address == other.Address && Headers.SequenceEqual(other.Headers);
+        Method != HttpMethod.Delete
+        && Method == other.Method
+        && Address == other.Address
+        && Headers.SequenceEqual(other.Headers);
 }
 
 /// <summary>Makes the requests of the sink.</summary>
 internal sealed class SinkRequests(SinkSettings settings)
 {
-    /// <summary>Whether the address has parts of the record's key or value, so that a wrong address may be the record's fault.</summary>
+    /// <summary>
+    /// Whether the address has parts of the record's key or value, so that a wrong address may be the record's fault.
+    /// </summary>
     public bool HasDataInAddress { get; } = UsesRecordData(settings.Url);
 
     public bool HasDataInHeaders { get; } = settings.Headers.Any(header => UsesRecordData(header.Value));
@@ -26,7 +35,8 @@ internal sealed class SinkRequests(SinkSettings settings)
         {
             if (settings.NullValues != NullBehavior.Ignore)
             {
-                throw new DataException("The record has no value. behavior.on.null.values leaves such records out, or sends them as DELETE.");
+                throw new DataException(
+                    "The record has no value. behavior.on.null.values leaves such records out, or sends them as DELETE.");
             }
 
             return null;
@@ -36,7 +46,8 @@ internal sealed class SinkRequests(SinkSettings settings)
         var address = FillTemplate(settings.Url, record, Uri.EscapeDataString);
         if (isDeletion && !settings.Url.Names.Contains("key"))
         {
-            var key = RecordText.Format(record.Key) ?? throw new DataException("The record has neither a key nor a value.");
+            var key = RecordText.Format(record.Key)
+                ?? throw new DataException("The record has neither a key nor a value.");
             address = $"{address.TrimEnd('/')}/{Uri.EscapeDataString(key)}";
         }
 
@@ -46,7 +57,9 @@ internal sealed class SinkRequests(SinkSettings settings)
             throw new DataException("The values of the record make an address that is none.");
         }
 
-        var headers = settings.Headers.Select(header => KeyValuePair.Create(header.Key, FillTemplate(header.Value, record, HeaderList.ReplaceControlCharacters))).ToList();
+        var headers = settings.Headers.Select(
+            header => KeyValuePair.Create(
+                header.Key, FillTemplate(header.Value, record, HeaderList.ReplaceControlCharacters))).ToList();
         if (isDeletion)
         {
             return new Outgoing(record, HttpMethod.Delete, target, headers, Body: default);
@@ -65,7 +78,9 @@ internal sealed class SinkRequests(SinkSettings settings)
         if (settings.IdempotencyHeader.Length > 0)
         {
             var (topic, partition, offset) = first.Record.Origin;
-            var key = batch.Count == 1 ? $"{topic}-{partition}-{offset}" : $"{topic}-{partition}-{offset}-{last.Offset}";
+            var key = batch.Count == 1
+                ? $"{topic}-{partition}-{offset}"
+                : $"{topic}-{partition}-{offset}-{last.Offset}";
             headers = [.. headers, new(settings.IdempotencyHeader, key)];
         }
 
@@ -76,7 +91,8 @@ internal sealed class SinkRequests(SinkSettings settings)
         };
     }
 
-    private static bool UsesRecordData(Template template) => template.Names.Any(name => name is not ("topic" or "partition" or "offset"));
+    private static bool UsesRecordData(Template template) =>
+        template.Names.Any(name => name is not ("topic" or "partition" or "offset"));
 
     private static string FillTemplate(Template template, SinkRecord record, Func<string, string> escape)
     {
@@ -85,8 +101,11 @@ internal sealed class SinkRequests(SinkSettings settings)
             return template.Text;
         }
 
-        var values = template.Names.Distinct().ToDictionary(name => name, name => RecordText.Format(FindValue(record, name)));
-        return template.Fill(values, escape) ?? throw new DataException($"The record has no {template.ListMissingProperties(values)} for {template.Text}.");
+        var values = template.Names.Distinct()
+            .ToDictionary(name => name, name => RecordText.Format(FindValue(record, name)));
+        return template.Fill(values, escape)
+            ?? throw new DataException(
+                $"The record has no {template.ListMissingProperties(values)} for {template.Text}.");
     }
 
     private static object? FindValue(SinkRecord record, string name) => name switch
@@ -95,8 +114,10 @@ internal sealed class SinkRequests(SinkSettings settings)
         "partition" => record.Origin.Partition,
         "offset" => record.Origin.Offset,
         "key" => record.Key,
-        _ when name.StartsWith("key.", StringComparison.Ordinal) => RecordText.FindField(record.Key, name["key.".Length..]),
-        _ when name.StartsWith("value.", StringComparison.Ordinal) => RecordText.FindField(record.Value, name["value.".Length..]),
+        _ when name.StartsWith("key.", StringComparison.Ordinal) =>
+            RecordText.FindField(record.Key, name["key.".Length..]),
+        _ when name.StartsWith("value.", StringComparison.Ordinal) =>
+            RecordText.FindField(record.Value, name["value.".Length..]),
         _ => RecordText.FindField(record.Value, name),
     };
 

@@ -21,7 +21,8 @@ internal static class RecordText
 
     /// <param name="isNumeric">Whether decimals are numbers, and not their bytes in Base64.</param>
     /// <exception cref="DataException">JSON has no such value.</exception>
-    public static ReadOnlyMemory<byte> ToJson(object? value, bool isNumeric) => (isNumeric ? Numeric : Base64).ToUtf8(null, value);
+    public static ReadOnlyMemory<byte> ToJson(object? value, bool isNumeric) =>
+        (isNumeric ? Numeric : Base64).ToUtf8(null, value);
 
     /// <summary>Finds a field by its path: <c>address.city</c>.</summary>
     /// <returns>Null where there is none.</returns>

@@ -57,7 +57,10 @@ internal static class SinkKeys
         },
         new(Method, ConfigType.String, "The method of the requests.")
         {
-            Default = "POST", Importance = ConfigImportance.High, Group = "Request", AllowedValues = ["POST", "PUT", "PATCH", "DELETE"]
+            Default = "POST",
+            Importance = ConfigImportance.High,
+            Group = "Request",
+            AllowedValues = ["POST", "PUT", "PATCH", "DELETE"]
         },
         new(MoreHeaders, ConfigType.String, "Headers: name:value,name2:value2.") { Default = "", Group = "Request" },
         new(Headers, ConfigType.String, "Headers: name:value|name2:value2.") { Default = "", Group = "Request" },
@@ -66,7 +69,10 @@ internal static class SinkKeys
             Default = "|", Group = "Request", Importance = ConfigImportance.Low,
             FindProblem = value => ((string)value).Length == 1 ? null : "It must be one character"
         },
-        new(SecretHeaders, ConfigType.Password, "The same for headers with secrets, such as X-Api-Key:…") { Group = "Request" },
+        new(SecretHeaders, ConfigType.Password, "The same for headers with secrets, such as X-Api-Key:…")
+        {
+            Group = "Request",
+        },
         new(MediaType, ConfigType.String, "The header Content-Type. Left out, it is that of the records.")
         {
             Group = "Request", Importance = ConfigImportance.Low
@@ -79,7 +85,9 @@ internal static class SinkKeys
         },
         new(AuthType, ConfigType.String, "How the sink identifies itself.")
         {
-            Importance = ConfigImportance.High, Group = "Authentication", AllowedValues = ["none", "static", "basic", "oauth2"]
+            Importance = ConfigImportance.High,
+            Group = "Authentication",
+            AllowedValues = ["none", "static", "basic", "oauth2"]
         },
         new(OtherAuthType, ConfigType.String, "The same, with the words of Confluent's connector.")
         {
@@ -90,7 +98,11 @@ internal static class SinkKeys
         new(Secret, ConfigType.Password, "The user's password.") { Group = "Authentication" },
         new(BearerToken, ConfigType.Password, "The token, for BEARER.") { Group = "Authentication" },
         .. OAuth2Keys.All(),
-        new(TokenUrl, ConfigType.String, "Another name of oauth2.access.token.url.") { Group = "Authentication", Importance = ConfigImportance.Low },
+        new(TokenUrl, ConfigType.String, "Another name of oauth2.access.token.url.")
+        {
+            Group = "Authentication",
+            Importance = ConfigImportance.Low,
+        },
         new(TokenProperty, ConfigType.String, "Another name of oauth2.response.token.property.")
         {
             Group = "Authentication", Importance = ConfigImportance.Low
@@ -116,9 +128,19 @@ internal static class SinkKeys
             Group = "Batches", FindProblem = ConfigChecks.AtLeast(1)
         },
         new(BatchPrefix, ConfigType.String, "What stands before the records of a request.") { Group = "Batches" },
-        new(BatchSuffix, ConfigType.String, "What stands after them: a line break, or nothing with http.api.url.") { Group = "Batches" },
-        new(BatchSeparator, ConfigType.String, "What stands between them: a line break, or a comma with http.api.url.") { Group = "Batches" },
-        new(AsArray, ConfigType.Boolean, "Whether the records of a request are a JSON array.") { Default = "false", Group = "Batches" },
+        new(BatchSuffix, ConfigType.String, "What stands after them: a line break, or nothing with http.api.url.")
+        {
+            Group = "Batches",
+        },
+        new(BatchSeparator, ConfigType.String, "What stands between them: a line break, or a comma with http.api.url.")
+        {
+            Group = "Batches",
+        },
+        new(AsArray, ConfigType.Boolean, "Whether the records of a request are a JSON array.")
+        {
+            Default = "false",
+            Group = "Batches",
+        },
         new(NullValues, ConfigType.String, "What becomes of records without a value: they are left out, sent as DELETE, or rejected.")
         {
             Group = "Body", AllowedValues = ["ignore", "delete", "fail"]
@@ -133,15 +155,24 @@ internal static class SinkKeys
         },
         new(RetryCodes, ConfigType.String, "The statuses after which a request is repeated: 400-499,503-.")
         {
-            Default = HttpRetry.TemporaryStatuses, Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem
+            Default = HttpRetry.TemporaryStatuses,
+            Group = "Delivery",
+            Importance = ConfigImportance.Low,
+            FindProblem = SourceKeys.FindRangeProblem
         },
         new(RejectCodes, ConfigType.String, "Further statuses with which the service refuses a record for its data. They are not retried.")
         {
-            Default = "", Group = "Delivery", Importance = ConfigImportance.Low, FindProblem = SourceKeys.FindRangeProblem
+            Default = "",
+            Group = "Delivery",
+            Importance = ConfigImportance.Low,
+            FindProblem = SourceKeys.FindRangeProblem
         },
         new(TimeoutSeconds, ConfigType.Int, "The longest wait for a response, in seconds.")
         {
-            Default = "30", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "30",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(RequestTimeout, ConfigType.Long, "The same in milliseconds.")
         {
@@ -149,12 +180,24 @@ internal static class SinkKeys
         },
         new(ConnectTimeout, ConfigType.Long, "The longest wait for a connection.")
         {
-            Default = "30000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "30000",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(ProxyHost, ConfigType.String, "The proxy.") { Group = "Connection", Importance = ConfigImportance.Low },
-        new(ProxyPort, ConfigType.Int, "Its port.") { Default = "3128", Group = "Connection", Importance = ConfigImportance.Low },
+        new(ProxyPort, ConfigType.Int, "Its port.")
+        {
+            Default = "3128",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+        },
         new(ProxyUser, ConfigType.String, "Its user.") { Group = "Connection", Importance = ConfigImportance.Low },
-        new(ProxySecret, ConfigType.Password, "Its user's password.") { Group = "Connection", Importance = ConfigImportance.Low },
+        new(ProxySecret, ConfigType.Password, "Its user's password.")
+        {
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+        },
         new(TrustAll, ConfigType.Boolean, "Whether every certificate is accepted. Not for production.")
         {
             Default = "false", Group = "Connection", Importance = ConfigImportance.Low

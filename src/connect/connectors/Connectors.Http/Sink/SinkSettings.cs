@@ -15,9 +15,21 @@ internal enum NullBehavior
 /// <param name="MediaType">Null to derive it from the records.</param>
 /// <param name="IdempotencyHeader">Empty for none.</param>
 internal sealed record SinkSettings(
-    Template Url, HttpMethod Method, IReadOnlyList<KeyValuePair<string, Template>> Headers, string? MediaType, string IdempotencyHeader,
-    bool QuotesTexts, bool HasNumericDecimals,
-    int BatchSize, string Prefix, string Suffix, string Separator, NullBehavior NullValues, int? Retries, TimeSpan Backoff, StatusCodes RetryCodes,
+    Template Url,
+    HttpMethod Method,
+    IReadOnlyList<KeyValuePair<string, Template>> Headers,
+    string? MediaType,
+    string IdempotencyHeader,
+    bool QuotesTexts,
+    bool HasNumericDecimals,
+    int BatchSize,
+    string Prefix,
+    string Suffix,
+    string Separator,
+    NullBehavior NullValues,
+    int? Retries,
+    TimeSpan Backoff,
+    StatusCodes RetryCodes,
     StatusCodes RejectCodes)
 {
     private const int DefaultBatchSize = 500;
@@ -45,7 +57,8 @@ internal sealed record SinkSettings(
             MediaType: config.Find(SinkKeys.MediaType),
             IdempotencyHeader: config.GetString(SinkKeys.IdempotencyHeader),
             QuotesTexts: bodyFormat.Equals("json", StringComparison.OrdinalIgnoreCase),
-            HasNumericDecimals: config.GetString(SinkKeys.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase),
+            HasNumericDecimals: config.GetString(SinkKeys.Decimals)
+                .Equals("NUMERIC", StringComparison.OrdinalIgnoreCase),
             BatchSize: ReadBatchSize(config, isConfluent, asArray),
             Prefix: prefix,
             Suffix: suffix,
@@ -64,7 +77,12 @@ internal sealed record SinkSettings(
         var proxy = CreateProxy(config);
         // Responses are only looked at for their status, and for the reason of an error.
         var options = new HttpCallerOptions(
-            config.GetMs(SinkKeys.ConnectTimeout), timeout, MaxResponseBytes, proxy, FollowsRedirects: false, config.GetBoolean(SinkKeys.TrustAll))
+            config.GetMs(SinkKeys.ConnectTimeout),
+            timeout,
+            MaxResponseBytes,
+            proxy,
+            FollowsRedirects: false,
+            config.GetBoolean(SinkKeys.TrustAll))
         {
             TruncatesResponses = true,
             TimeoutSetting = SinkKeys.TimeoutSeconds
@@ -107,7 +125,8 @@ internal sealed record SinkSettings(
         return isConfluent ? 1 : DefaultBatchSize;
     }
 
-    private static (string Prefix, string Suffix, string Separator) ReadBatchDelimiters(ConfigValues config, bool isConfluent)
+    private static (string Prefix, string Suffix, string Separator) ReadBatchDelimiters(
+        ConfigValues config, bool isConfluent)
     {
         var defaultSuffix = isConfluent ? "" : "\n";
         var defaultSeparator = isConfluent ? "," : "\n";
@@ -160,12 +179,19 @@ internal sealed record SinkSettings(
             "basic" => Authorization.Basic(config.GetString(SinkKeys.User), config.Find(SinkKeys.Secret) ?? ""),
             "bearer" => Authorization.Fixed($"Bearer {config.GetString(SinkKeys.BearerToken)}"),
             "oauth2" => Authorization.Renewed(
-                OAuth2Keys.Read(config, config.Find(SinkKeys.TokenUrl), config.Find(SinkKeys.TokenProperty), config.Find(SinkKeys.TokenMode)),
+                OAuth2Keys.Read(
+                    config,
+                    config.Find(SinkKeys.TokenUrl),
+                    config.Find(SinkKeys.TokenProperty),
+                    config.Find(SinkKeys.TokenMode)),
                 options),
             _ => Authorization.None,
         };
 
-    /// <summary>Reads a setting untrimmed, unlike the others, so that it keeps its spaces and line breaks. Backslash escapes are resolved.</summary>
+    /// <summary>
+    /// Reads a setting untrimmed, unlike the others, so that it keeps its spaces and line breaks. Backslash escapes are
+    /// resolved.
+    /// </summary>
     private static string? FindDelimiter(ConfigValues config, string name) =>
         config.Settings.GetValueOrDefault(name) is { } text ? Unescape(text) : null;
 

@@ -4,7 +4,8 @@ using System.Text.Json;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// The expression inside <c>${…}</c>: a property of the offset, and the functions applied to it. A subset of FreeMarker's language.
+/// The expression inside <c>${…}</c>: a property of the offset, and the functions applied to it. A subset of
+/// FreeMarker's language.
 /// </summary>
 internal sealed class Expression
 {
@@ -38,7 +39,8 @@ internal sealed class Expression
             name = name[Namespace.Length..];
         }
 
-        if (name.Length == 0 || !name.All(character => char.IsLetterOrDigit(character) || character is '_' or '.' or '@' or '$'))
+        if (name.Length == 0
+            || !name.All(character => char.IsLetterOrDigit(character) || character is '_' or '.' or '@' or '$'))
         {
             throw CreateSyntaxError(text);
         }
@@ -67,7 +69,9 @@ internal sealed class Expression
             result = step(result);
         }
 
-        return result is DateTimeOffset time ? Moments.Write(time) : Convert.ToString(result, CultureInfo.InvariantCulture);
+        return result is DateTimeOffset time
+            ? Moments.Write(time)
+            : Convert.ToString(result, CultureInfo.InvariantCulture);
     }
 
     private static ConfigException CreateSyntaxError(string text) =>
@@ -94,7 +98,8 @@ internal sealed class Expression
     {
         decimal number => number,
         DateTimeOffset time => time.ToUnixTimeMilliseconds(),
-        _ when decimal.TryParse((string)value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
+        _ when decimal.TryParse((string)value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) =>
+            number,
         _ => throw new ConnectException($"The offset has '{value}', which is no number."),
     };
 

@@ -10,7 +10,8 @@ public sealed class HttpSourceConnector : SourceConnector
 
     public override ConfigDefinition Config { get; } = SourceKeys.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation)
     {
         var problems = new List<ConfigProblem>();
         CheckSetting(SourceKeys.Url, () => new RequestTemplate(config));
@@ -18,11 +19,13 @@ public sealed class HttpSourceConnector : SourceConnector
         CheckSetting(SourceKeys.NextPointer, () => new Pages(config));
         CheckSetting(SourceKeys.InitialOffset, () => HttpSourceTask.ReadInitialPosition(config));
         CheckSetting(SourceKeys.AuthType, () => SourceConnection.Create(config).Dispose());
-        if (config.Find(SourceKeys.NextParam) is { Length: > 0 } && config.Find(SourceKeys.NextPointer) is not { Length: > 0 })
+        if (config.Find(SourceKeys.NextParam) is { Length: > 0 }
+            && config.Find(SourceKeys.NextPointer) is not { Length: > 0 })
         {
             problems.Add(
                 new ConfigProblem(
-                    SourceKeys.NextParam, $"The token for {SourceKeys.NextParam} is found with {SourceKeys.NextPointer}, which is missing."));
+                    SourceKeys.NextParam,
+                    $"The token for {SourceKeys.NextParam} is found with {SourceKeys.NextPointer}, which is missing."));
         }
 
         return new(problems);
@@ -37,12 +40,14 @@ public sealed class HttpSourceConnector : SourceConnector
     }
 
     /// <summary>One task: the requests follow each other.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([_settings]);
 
     public override SourceTask CreateTask() => new HttpSourceTask();
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (partition.Count > 0)
         {

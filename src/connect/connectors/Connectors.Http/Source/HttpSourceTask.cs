@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Asks a service for records, with a pause between two requests. Each call makes one request at most.</summary>
+/// <summary>
+/// Asks a service for records, with a pause between two requests. Each call makes one request at most.
+/// </summary>
 internal sealed class HttpSourceTask : SourceTask
 {
     /// <summary>The longest wait within one poll, because the worker may need the task meanwhile.</summary>
@@ -23,13 +25,15 @@ internal sealed class HttpSourceTask : SourceTask
     private bool _isFailing;
     private long _nextRequestAtMs;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         _context = context;
         _request = new RequestTemplate(config);
         _reader = new ResponseReader(config);
         _pages = new Pages(config);
-        _mapper = new RecordMapper(config.GetString(SourceKeys.Topic), SourceKeys.GetClassName(config, SourceKeys.Mapper));
+        _mapper = new RecordMapper(
+            config.GetString(SourceKeys.Topic), SourceKeys.GetClassName(config, SourceKeys.Mapper));
         _processCodes = StatusCodes.Parse(config.GetString(SourceKeys.ProcessCodes));
         _skipCodes = StatusCodes.Parse(config.GetString(SourceKeys.SkipCodes));
         _interval = config.GetMs(SourceKeys.Interval);
@@ -87,7 +91,8 @@ internal sealed class HttpSourceTask : SourceTask
 
         try
         {
-            var response = await _caller.SendAsync(_request.CreateCall(_progress.Properties, _pages.Link, _pages.Params), cancellation);
+            var response = await _caller.SendAsync(
+                _request.CreateCall(_progress.Properties, _pages.Link, _pages.Params), cancellation);
             var records = ReadResponse(response);
             if (_isFailing)
             {
@@ -137,7 +142,9 @@ internal sealed class HttpSourceTask : SourceTask
     {
         var hasMore = _pages.MoveNext(response, json, items);
         var previousTime = _progress.Time;
-        var records = _progress.TakeNewItems(items, hasMore, out var isComplete).Select(item => _mapper.Map(item.Item, item.Offset)).ToList();
+        var records = _progress.TakeNewItems(items, hasMore, out var isComplete)
+            .Select(item => _mapper.Map(item.Item, item.Offset))
+            .ToList();
         if (hasMore && !isComplete)
         {
             _nextRequestAtMs = 0;
@@ -145,7 +152,9 @@ internal sealed class HttpSourceTask : SourceTask
         }
 
         // If the newest record is old, the source is behind: the service returns only part of its backlog each time.
-        var isBehind = _progress.Time is { } newest && newest != previousTime && newest < DateTimeOffset.UtcNow - _interval;
+        var isBehind = _progress.Time is { } newest
+            && newest != previousTime
+            && newest < DateTimeOffset.UtcNow - _interval;
         ScheduleNextListing(isBehind ? _catchUpInterval : _interval);
         return records;
     }

@@ -9,14 +9,18 @@ namespace Milena.Connectors.Http;
 /// <summary>One record of a response.</summary>
 /// <param name="Time">Null if no timestamp pointer is configured.</param>
 /// <param name="Properties">The values for the next request.</param>
-internal sealed record Item(string Key, DateTimeOffset? Time, IReadOnlyDictionary<string, string?> Properties, JsonElement Value)
+internal sealed record Item(
+    string Key, DateTimeOffset? Time, IReadOnlyDictionary<string, string?> Properties, JsonElement Value)
 {
     private const int HashBytes = 6;
 
-    /// <summary>A 48-bit hash that distinguishes records with the same timestamp, including two versions of one record.</summary>
+    /// <summary>
+    /// A 48-bit hash that distinguishes records with the same timestamp, including two versions of one record.
+    /// </summary>
     public long Hash { get; } = ComputeHash(Key, Value);
 
-    public static string DeriveKey(JsonElement value) => new Guid(SHA256.HashData(JsonMarshal.GetRawUtf8Value(value)).AsSpan(0, 16)).ToString();
+    public static string DeriveKey(JsonElement value) =>
+        new Guid(SHA256.HashData(JsonMarshal.GetRawUtf8Value(value)).AsSpan(0, 16)).ToString();
 
     /// <summary>Encodes hashes in Base64, eight characters each.</summary>
     public static string WriteHashes(ReadOnlySpan<long> hashes)

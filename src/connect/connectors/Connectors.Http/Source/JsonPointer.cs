@@ -4,12 +4,17 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>A JSON pointer (RFC 6901), such as <c>/items/0/id</c>. A single slash or an empty string means the whole document.</summary>
+/// <summary>
+/// A JSON pointer (RFC 6901), such as <c>/items/0/id</c>. A single slash or an empty string means the whole document.
+/// </summary>
 internal sealed class JsonPointer
 {
     private const int MaxListedMembers = 20;
 
-    private static readonly JsonSerializerOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Compact = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly string[] _segments;
 
@@ -31,7 +36,8 @@ internal sealed class JsonPointer
         {
             "" or "/" => Root,
             ['/', ..] => new JsonPointer(text, [.. text[1..].Split('/').Select(UnescapeSegment)]),
-            _ => throw new ConfigException($"'{text}' is no JSON pointer: it begins with a slash, as in /{text.Replace('.', '/')}."),
+            _ => throw new ConfigException(
+                $"'{text}' is no JSON pointer: it begins with a slash, as in /{text.Replace('.', '/')}."),
         };
     }
 
@@ -44,7 +50,8 @@ internal sealed class JsonPointer
             {
                 json = member;
             }
-            else if (json.ValueKind == JsonValueKind.Array && int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var index)
+            else if (json.ValueKind == JsonValueKind.Array
+                && int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var index)
                 && index < json.GetArrayLength())
             {
                 json = json[index];
@@ -58,9 +65,12 @@ internal sealed class JsonPointer
         return json;
     }
 
-    /// <exception cref="ConnectException">Nothing is at the pointer. The message describes what the JSON has.</exception>
+    /// <exception cref="ConnectException">
+    /// Nothing is at the pointer. The message describes what the JSON has.
+    /// </exception>
     public JsonElement Get(JsonElement json, string subject) =>
-        Find(json) ?? throw new ConnectException($"There is nothing at {Text} in {subject}, which {DescribeContent(json)}.");
+        Find(json)
+        ?? throw new ConnectException($"There is nothing at {Text} in {subject}, which {DescribeContent(json)}.");
 
     /// <summary>Strings without their quotes; everything else as compact JSON. Null for JSON null.</summary>
     public static string? ToText(JsonElement json) => json.ValueKind switch
@@ -75,7 +85,8 @@ internal sealed class JsonPointer
 
     private static string DescribeContent(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => $"has {string.Join(", ", json.EnumerateObject().Take(MaxListedMembers).Select(member => member.Name))}",
+        JsonValueKind.Object =>
+            $"has {string.Join(", ", json.EnumerateObject().Take(MaxListedMembers).Select(member => member.Name))}",
         JsonValueKind.Array => $"is a list of {json.GetArrayLength()}",
         _ => $"is {json.ValueKind.ToString().ToLowerInvariant()}",
     };

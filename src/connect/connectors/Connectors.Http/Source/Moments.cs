@@ -7,7 +7,9 @@ namespace Milena.Connectors.Http;
 /// <summary>Reads and writes times as services use them, with patterns in Java's syntax.</summary>
 internal static class Moments
 {
-    /// <summary>Smaller numbers are seconds since 1970, larger ones milliseconds. As seconds, this limit is in the year 5138.</summary>
+    /// <summary>
+    /// Smaller numbers are seconds since 1970, larger ones milliseconds. As seconds, this limit is in the year 5138.
+    /// </summary>
     private const decimal FirstMilliseconds = 100_000_000_000;
 
     private const decimal Year1EpochMs = -62_135_596_800_000;
@@ -27,12 +29,18 @@ internal static class Moments
         return time.UtcDateTime.ToString(format, CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Reads a number of seconds or milliseconds, or a string such as <c>2026-01-31T12:00:00.5+0100</c>.</summary>
+    /// <summary>
+    /// Reads a number of seconds or milliseconds, or a string such as <c>2026-01-31T12:00:00.5+0100</c>.
+    /// </summary>
     /// <param name="zone">The zone of times that name none.</param>
     public static bool TryRead(string text, TimeZoneInfo zone, out DateTimeOffset time)
     {
         time = default;
-        if (decimal.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
+        if (decimal.TryParse(
+            text,
+            NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
+            CultureInfo.InvariantCulture,
+            out var number))
         {
             var milliseconds = Math.Abs(number) < FirstMilliseconds ? number * 1000 : number;
             if (milliseconds is <= Year1EpochMs or >= Year10000EpochMs)
@@ -56,7 +64,8 @@ internal static class Moments
     /// <param name="formats">From <see cref="ToFormats"/>.</param>
     public static bool TryRead(string text, string[] formats, TimeZoneInfo zone, out DateTimeOffset time)
     {
-        var isRead = DateTime.TryParseExact(text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out var moment);
+        var isRead = DateTime.TryParseExact(
+            text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out var moment);
         time = isRead ? ConvertToUtc(moment, zone) : default;
         return isRead;
     }

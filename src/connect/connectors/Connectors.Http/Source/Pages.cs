@@ -6,7 +6,9 @@ namespace Milena.Connectors.Http;
 /// <summary>Finds the next page of a list: by a link, a token, or by counting records or pages.</summary>
 internal sealed class Pages(ConfigValues config)
 {
-    private readonly JsonPointer? _nextPointer = config.Find(SourceKeys.NextPointer) is { Length: > 0 } pointer ? JsonPointer.Parse(pointer) : null;
+    private readonly JsonPointer? _nextPointer = config.Find(SourceKeys.NextPointer) is { Length: > 0 } pointer
+        ? JsonPointer.Parse(pointer)
+        : null;
     private readonly bool _usesHeader = config.GetBoolean(SourceKeys.NextHeader);
     private readonly string? _nextParam = config.Find(SourceKeys.NextParam);
     private readonly string? _offsetParam = config.Find(SourceKeys.OffsetParam);
@@ -103,7 +105,9 @@ internal sealed class Pages(ConfigValues config)
             return false;
         }
 
-        if (link.Host == response.Address.Host && link.Scheme == Uri.UriSchemeHttp && response.Address.Scheme == Uri.UriSchemeHttps)
+        if (link.Host == response.Address.Host
+            && link.Scheme == Uri.UriSchemeHttp
+            && response.Address.Scheme == Uri.UriSchemeHttps)
         {
             // Keep TLS: a service behind a proxy does not know that it is called over TLS.
             link = new UriBuilder(link) { Scheme = Uri.UriSchemeHttps, Port = response.Address.Port }.Uri;
@@ -125,7 +129,8 @@ internal sealed class Pages(ConfigValues config)
         return true;
     }
 
-    private static ConnectException CreateRepeatedPageError(HttpResponse response) => new($"{response.Service} names the page that it has just sent as the next one.");
+    private static ConnectException CreateRepeatedPageError(HttpResponse response) =>
+        new($"{response.Service} names the page that it has just sent as the next one.");
 
     private static void AddParameter(List<KeyValuePair<string, string>> list, string? name, string? value)
     {

@@ -3,8 +3,8 @@ using System.Collections;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// How far a source has read: the last properties, and which records with the last timestamp it has seen. Several records may share a timestamp and
-/// still appear at different times.
+/// How far a source has read: the last properties, and which records with the last timestamp it has seen. Several
+/// records may share a timestamp and still appear at different times.
 /// </summary>
 internal sealed class Position
 {
@@ -12,7 +12,10 @@ internal sealed class Position
     public const string TimeName = "timestamp";
     public const string SeenName = "milena.seen";
 
-    /// <summary>The maximum number of hashes stored for one timestamp, because an offset must fit into one record of the offsets topic.</summary>
+    /// <summary>
+    /// The maximum number of hashes stored for one timestamp, because an offset must fit into one record of the offsets
+    /// topic.
+    /// </summary>
     private const int MaxStoredHashes = 60_000;
 
     private static readonly Dictionary<string, string?> NoProperties = [];
@@ -39,20 +42,28 @@ internal sealed class Position
         }
     }
 
-    /// <summary>The values that the next request can use: <c>key</c>, <c>timestamp</c>, and the properties that the user has named.</summary>
+    /// <summary>
+    /// The values that the next request can use: <c>key</c>, <c>timestamp</c>, and the properties that the user has
+    /// named.
+    /// </summary>
     public IReadOnlyDictionary<string, string?> Properties { get; private set; }
 
     public DateTimeOffset? Time { get; private set; }
 
-    /// <param name="offset">An offset from this connector, from the Java connector that it replaces, or from a user.</param>
+    /// <param name="offset">
+    /// An offset from this connector, from the Java connector that it replaces, or from a user.
+    /// </param>
     /// <exception cref="ConnectException">The offset is invalid.</exception>
     public static Position From(IReadOnlyDictionary<string, object?> offset)
     {
         var properties = offset.Where(pair => pair.Key != SeenName)
-            .ToDictionary(pair => pair.Key, pair => Convert.ToString(pair.Value, System.Globalization.CultureInfo.InvariantCulture));
+            .ToDictionary(
+                pair => pair.Key,
+                pair => Convert.ToString(pair.Value, System.Globalization.CultureInfo.InvariantCulture));
         if (properties.GetValueOrDefault(TimeName) is { } time && !Moments.TryRead(time, TimeZoneInfo.Utc, out _))
         {
-            throw new ConnectException($"The offset's {TimeName} is '{time}'. It must be a time such as 2026-01-31T12:00:00Z.");
+            throw new ConnectException(
+                $"The offset's {TimeName} is '{time}'. It must be a time such as 2026-01-31T12:00:00Z.");
         }
 
         var hashes = offset.GetValueOrDefault(SeenName) is string seen ? Item.ReadHashes(seen) : null;
@@ -114,9 +125,12 @@ internal sealed class Position
         _counts[hash] = _counts.GetValueOrDefault(hash) + 1;
     }
 
-    /// <summary>An offset that encodes its hashes only when it is stored, because every record has an offset but few are stored.</summary>
+    /// <summary>
+    /// An offset that encodes its hashes only when it is stored, because every record has an offset but few are stored.
+    /// </summary>
     /// <param name="seen">Shared with the position. Its first entries, up to the count, never change.</param>
-    private sealed class Offset(IReadOnlyDictionary<string, string?> properties, long[] seen, int count) : IReadOnlyDictionary<string, object?>
+    private sealed class Offset(IReadOnlyDictionary<string, string?> properties, long[] seen, int count)
+        : IReadOnlyDictionary<string, object?>
     {
         private Dictionary<string, object?>? _entries;
 

@@ -26,8 +26,9 @@ internal readonly record struct NewItem(Item Item, IReadOnlyDictionary<string, o
 
 /// <summary>Finds the new records in responses, and the offset of each. No I/O.</summary>
 /// <remarks>
-/// The records of one response are taken in timestamp order, so that each has its own offset. In a list with several pages, later pages may have older
-/// records. Then every offset except the last stays at the start of the list, and a source that stops midway reads the list again.
+/// The records of one response are taken in timestamp order, so that each has its own offset. In a list with several
+/// pages, later pages may have older records. Then every offset except the last stays at the start of the list, and a
+/// source that stops midway reads the list again.
 /// </remarks>
 internal sealed class Progress(Position start, SeenFilter filter, ListOrder order)
 {
@@ -89,7 +90,9 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         var listStartOffset = _position.ToOffset();
         var result = new List<NewItem>(items.Count + 1);
         // Skip records of the previous page: records that are added meanwhile push others onto the next page.
-        foreach (var item in FindNewItems(SortOldestFirst(items)).Where(item => !_previousPageHashes.Contains(item.Hash)).ToList())
+        foreach (var item in FindNewItems(SortOldestFirst(items))
+            .Where(item => !_previousPageHashes.Contains(item.Hash))
+            .ToList())
         {
             if (_pendingItem is not null)
             {
@@ -136,7 +139,9 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         return items.Any(item => item.Time is null) ? ascending : ascending.OrderBy(item => item.Time);
     }
 
-    /// <summary>Filters out known records. If a response has more equal records than were seen before, the extra ones are new.</summary>
+    /// <summary>
+    /// Filters out known records. If a response has more equal records than were seen before, the extra ones are new.
+    /// </summary>
     private List<Item> FindNewItems(IEnumerable<Item> items)
     {
         var occurrences = new Dictionary<long, int>();

@@ -9,7 +9,8 @@ internal sealed class RecordMapper(string topic, string shape)
     private static readonly Dictionary<string, object?> Partition = [];
 
     private static readonly Schema KeySchema = Schema.OfStruct(
-        "com.github.castorm.kafka.connect.http.Key", new Field("key", Schema.String.Optional() with { Doc = "HTTP Record Key" })) with
+        "com.github.castorm.kafka.connect.http.Key",
+        new Field("key", Schema.String.Optional() with { Doc = "HTTP Record Key" })) with
     {
         Doc = "Message Key"
     };
@@ -21,7 +22,9 @@ internal sealed class RecordMapper(string topic, string shape)
         new Field("timestamp", Schema.Int64.Optional() with { Doc = "HTTP Record Timestamp" })) with
     { Doc = "Message Value" };
 
-    /// <summary>The source partition of this connector's offsets, the same as in the Java connector that it replaces.</summary>
+    /// <summary>
+    /// The source partition of this connector's offsets, the same as in the Java connector that it replaces.
+    /// </summary>
     public static IReadOnlyDictionary<string, object?> SourcePartition => Partition;
 
     /// <exception cref="ConnectException">The JSON has a string that is not valid Unicode.</exception>
@@ -33,10 +36,13 @@ internal sealed class RecordMapper(string topic, string shape)
             return shape switch
             {
                 "JsonSourceRecordMapper" =>
-                    new SourceRecord(Partition, offset, topic, null, JsonData.Read(item.Value), Schema.String, item.Key, Timestamp: time),
+                    new SourceRecord(
+                        Partition, offset, topic, null, JsonData.Read(item.Value), Schema.String, item.Key,
+                        Timestamp: time),
                 "StringKvSourceRecordMapper" =>
                     new SourceRecord(
-                        Partition, offset, topic, Schema.String, JsonPointer.ToText(item.Value) ?? "null", Schema.String, item.Key, Timestamp: time),
+                        Partition, offset, topic, Schema.String, JsonPointer.ToText(item.Value) ?? "null",
+                        Schema.String, item.Key, Timestamp: time),
                 _ => CreateRecordWithSchema(item, offset, time),
             };
         }
@@ -46,7 +52,8 @@ internal sealed class RecordMapper(string topic, string shape)
         }
     }
 
-    private SourceRecord CreateRecordWithSchema(Item item, IReadOnlyDictionary<string, object?> offset, DateTimeOffset time)
+    private SourceRecord CreateRecordWithSchema(
+        Item item, IReadOnlyDictionary<string, object?> offset, DateTimeOffset time)
     {
         var value = new Struct(ValueSchema)
         {

@@ -18,7 +18,8 @@ internal sealed class RequestTemplate
         _method = new HttpMethod(config.GetString(SourceKeys.Method).ToUpperInvariant());
         _url = ParseTemplate(config, SourceKeys.Url);
         _body = ParseTemplate(config, SourceKeys.Body);
-        foreach (var param in Template.Split(config.GetString(SourceKeys.Params), '&').Where(text => !string.IsNullOrWhiteSpace(text)))
+        foreach (var param in Template.Split(config.GetString(SourceKeys.Params), '&')
+            .Where(text => !string.IsNullOrWhiteSpace(text)))
         {
             var parts = Template.Split(param, '=').ToList();
             _params.Add((parts[0].Trim(), Template.Parse(string.Join('=', parts.Skip(1)).Trim())));
@@ -32,7 +33,8 @@ internal sealed class RequestTemplate
             }
         }
 
-        var type = _headers.FirstOrDefault(header => header.Name.Equals("Content-Type", StringComparison.OrdinalIgnoreCase)).Value?.Text;
+        var type = _headers.FirstOrDefault(
+            header => header.Name.Equals("Content-Type", StringComparison.OrdinalIgnoreCase)).Value?.Text;
         var looksLikeJson = _body.Text.TrimStart() is ['{' or '[', ..];
         var inferredType = looksLikeJson ? "application/json" : "text/plain; charset=utf-8";
         _mediaType = type ?? inferredType;
@@ -49,14 +51,18 @@ internal sealed class RequestTemplate
         Addresses.CheckTemplate(SourceKeys.Url, _url);
     }
 
-    /// <summary>Whether requests contain the offset. Otherwise the service responds with the same list each time.</summary>
-    public bool UsesOffset => _url.UsesOffset || _body.UsesOffset || _params.Concat(_headers).Any(param => param.Value.UsesOffset);
+    /// <summary>
+    /// Whether requests contain the offset. Otherwise the service responds with the same list each time.
+    /// </summary>
+    public bool UsesOffset =>
+        _url.UsesOffset || _body.UsesOffset || _params.Concat(_headers).Any(param => param.Value.UsesOffset);
 
     /// <param name="offset">Parameters and headers that need a value which is not there yet are left out.</param>
     /// <param name="page">A link that takes the place of address and parameters; null for none.</param>
     /// <param name="pageParams">Further parameters.</param>
     /// <exception cref="ConnectException">The address or the body needs a value that is not there yet.</exception>
-    public HttpCall CreateCall(IReadOnlyDictionary<string, string?> offset, Uri? page, IReadOnlyList<KeyValuePair<string, string>> pageParams)
+    public HttpCall CreateCall(
+        IReadOnlyDictionary<string, string?> offset, Uri? page, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {
         var address = page ?? BuildAddress(offset, pageParams);
         var headers = new List<KeyValuePair<string, string>>();
@@ -90,14 +96,17 @@ internal sealed class RequestTemplate
         }
     }
 
-    private static ConnectException CreateMissingValueError(string setting, Template template, IReadOnlyDictionary<string, string?> offset) =>
+    private static ConnectException CreateMissingValueError(
+        string setting, Template template, IReadOnlyDictionary<string, string?> offset) =>
         new(
             $"{setting} needs a value for {template.ListMissingProperties(offset)}, and no record was read yet. Set the first one: {SourceKeys.InitialOffset}: "
             + $"{template.ListMissingProperties(offset).Split(", ")[0]}=…");
 
-    private Uri BuildAddress(IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
+    private Uri BuildAddress(
+        IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {
-        var text = _url.Fill(offset, Uri.EscapeDataString) ?? throw CreateMissingValueError(SourceKeys.Url, _url, offset);
+        var text = _url.Fill(offset, Uri.EscapeDataString)
+            ?? throw CreateMissingValueError(SourceKeys.Url, _url, offset);
         if (_url.UsesOffset)
         {
             Addresses.RejectDotSegments(text);
@@ -119,7 +128,8 @@ internal sealed class RequestTemplate
         return Addresses.Parse(SourceKeys.Url, text);
     }
 
-    private string BuildQuery(IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
+    private string BuildQuery(
+        IReadOnlyDictionary<string, string?> offset, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {
         var parameters = new List<KeyValuePair<string, string>>();
         foreach (var (name, template) in _params)

@@ -22,7 +22,9 @@ internal sealed class ResponseReader
         var offsetPointers = PairList.Parse(SourceKeys.OffsetPointers, config.GetString(SourceKeys.OffsetPointers))
             .Select(pair => (Name: pair.Key, Pointer: ParsePointer(SourceKeys.OffsetPointers, pair.Value)))
             .ToList();
-        var legacyKeyPointers = config.Find(SourceKeys.KeyPointers)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+        var legacyKeyPointers = config.Find(SourceKeys.KeyPointers)?.Split(
+            ',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            ?? [];
         if (legacyKeyPointers.Length > 0)
         {
             _keys = [.. legacyKeyPointers.Select(text => ParsePointer(SourceKeys.KeyPointers, text))];
@@ -104,7 +106,8 @@ internal sealed class ResponseReader
         if (!TryParseTime(text, out var time))
         {
             var hint = _formats is null ? "" : $" by {SourceKeys.TimePattern}";
-            throw new ConnectException($"A record of the response has '{text}' at {_time.Text}, which is no time{hint}.");
+            throw new ConnectException(
+                $"A record of the response has '{text}' at {_time.Text}, which is no time{hint}.");
         }
 
         return time;

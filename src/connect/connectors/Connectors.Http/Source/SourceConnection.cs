@@ -9,7 +9,10 @@ internal static class SourceConnection
     public static ServiceCaller Create(ConfigValues config)
     {
         var options = new HttpCallerOptions(
-            config.GetMs(SourceKeys.ConnectTimeout), config.GetMs(SourceKeys.ReadTimeout), config.GetLong(SourceKeys.MaxBytes), CreateProxy(config))
+            config.GetMs(SourceKeys.ConnectTimeout),
+            config.GetMs(SourceKeys.ReadTimeout),
+            config.GetLong(SourceKeys.MaxBytes),
+            CreateProxy(config))
         {
             ConnectionTtl = config.GetMs(SourceKeys.ConnectionTtl),
             LimitSetting = SourceKeys.MaxBytes,

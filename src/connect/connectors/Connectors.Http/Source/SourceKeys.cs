@@ -3,7 +3,9 @@ using Milena.Platform;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>The settings of the source, by the names of castorm's connector. Those about pages, tokens and limits are ours.</summary>
+/// <summary>
+/// The settings of the source, by the names of castorm's connector. Those about pages, tokens and limits are ours.
+/// </summary>
 internal static class SourceKeys
 {
     public const string Topic = "kafka.topic";
@@ -62,13 +64,27 @@ internal static class SourceKeys
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = "Request", Width = ConfigWidth.Long
         },
-        new(Topic, ConfigType.String, "The topic for the records.") { IsRequired = true, Importance = ConfigImportance.High, Group = "Records" },
+        new(Topic, ConfigType.String, "The topic for the records.")
+        {
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            Group = "Records",
+        },
         new(Method, ConfigType.String, "The method of the requests.")
         {
-            Default = "GET", Group = "Request", AllowedValues = ["GET", "POST", "PUT", "PATCH", "HEAD", "DELETE", "OPTIONS"]
+            Default = "GET",
+            Group = "Request",
+            AllowedValues = ["GET", "POST", "PUT", "PATCH", "HEAD", "DELETE", "OPTIONS"]
         },
-        new(Headers, ConfigType.String, "Headers of the requests: Name: Value, Name2: Value2.") { Default = "", Group = "Request" },
-        new(SecretHeaders, ConfigType.Password, "The same for headers with secrets, such as X-Api-Key: …") { Group = "Request" },
+        new(Headers, ConfigType.String, "Headers of the requests: Name: Value, Name2: Value2.")
+        {
+            Default = "",
+            Group = "Request",
+        },
+        new(SecretHeaders, ConfigType.Password, "The same for headers with secrets, such as X-Api-Key: …")
+        {
+            Group = "Request",
+        },
         new(Params, ConfigType.String, "What follows the question mark: name=value & name2=value2. Values are encoded here.")
         {
             Default = "", Group = "Request"
@@ -85,35 +101,85 @@ internal static class SourceKeys
             AuthType, ConfigType.String,
             "How the source identifies itself: by user and password, a token, a token that another address gives, or OAuth 2.0 client credentials.")
         {
-            Default = "None", Group = "Authentication", AllowedValues = ["None", "Basic", "Token", "Token_Endpoint", "OAuth2"],
+            Default = "None",
+            Group = "Authentication",
+            AllowedValues = ["None", "Basic", "Token", "Token_Endpoint", "OAuth2"],
         },
-        DefineClassKey(AuthClass, "http.auth.ConfigurableHttpAuthenticator", "http.auth.NoneHttpAuthenticator", "http.auth.BasicHttpAuthenticator"),
+        DefineClassKey(
+            AuthClass,
+            "http.auth.ConfigurableHttpAuthenticator",
+            "http.auth.NoneHttpAuthenticator",
+            "http.auth.BasicHttpAuthenticator"),
         new(User, ConfigType.String, "The user, for Basic.") { Default = "", Group = "Authentication" },
         new(Secret, ConfigType.Password, "The user's password.") { Default = "", Group = "Authentication" },
         new(Token, ConfigType.Password, "The token, for Token.") { Group = "Authentication" },
-        new(TokenUrl, ConfigType.String, "The address that gives tokens, for Token_Endpoint.") { Default = "", Group = "Authentication" },
-        new(TokenPayload, ConfigType.Password, "The JSON that is sent there.") { Default = "", Group = "Authentication" },
-        new(TokenPath, ConfigType.String, "The member of its response with the token.") { Default = "access_token", Group = "Authentication" },
+        new(TokenUrl, ConfigType.String, "The address that gives tokens, for Token_Endpoint.")
+        {
+            Default = "",
+            Group = "Authentication",
+        },
+        new(TokenPayload, ConfigType.Password, "The JSON that is sent there.")
+        {
+            Default = "",
+            Group = "Authentication",
+        },
+        new(TokenPath, ConfigType.String, "The member of its response with the token.")
+        {
+            Default = "access_token",
+            Group = "Authentication",
+        },
         .. OAuth2Keys.All(),
         new(ConnectTimeout, ConfigType.Long, "The longest wait for a connection.")
         {
-            Default = "2000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "2000",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(ReadTimeout, ConfigType.Long, "The longest wait for a response, and for each part of it.")
         {
-            Default = "2000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "2000",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(ConnectionTtl, ConfigType.Long, "How long a connection is used.")
         {
-            Default = "300000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "300000",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
-        new(ProxyHost, ConfigType.String, "The proxy.") { Default = "", Group = "Connection", Importance = ConfigImportance.Low },
-        new(ProxyPort, ConfigType.Int, "Its port.") { Default = "3128", Group = "Connection", Importance = ConfigImportance.Low },
-        new(ProxyUser, ConfigType.String, "Its user.") { Default = "", Group = "Connection", Importance = ConfigImportance.Low },
-        new(ProxySecret, ConfigType.Password, "Its user's password.") { Default = "", Group = "Connection", Importance = ConfigImportance.Low },
+        new(ProxyHost, ConfigType.String, "The proxy.")
+        {
+            Default = "",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+        },
+        new(ProxyPort, ConfigType.Int, "Its port.")
+        {
+            Default = "3128",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+        },
+        new(ProxyUser, ConfigType.String, "Its user.")
+        {
+            Default = "",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+        },
+        new(ProxySecret, ConfigType.Password, "Its user's password.")
+        {
+            Default = "",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+        },
         new(MaxBytes, ConfigType.Long, "The largest response that is read, after decompression.")
         {
-            Default = "67108864", Group = "Response", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "67108864",
+            Group = "Response",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(ProcessCodes, ConfigType.String, "The statuses whose responses have records.")
         {
@@ -127,7 +193,11 @@ internal static class SourceKeys
         {
             Default = "/", Importance = ConfigImportance.High, Group = "Response"
         },
-        new(Record, ConfigType.String, "What becomes the value, within a record of the list.") { Default = "/", Group = "Response" },
+        new(Record, ConfigType.String, "What becomes the value, within a record of the list.")
+        {
+            Default = "/",
+            Group = "Response",
+        },
         new(
             OffsetPointers,
             ConfigType.String,
@@ -140,10 +210,17 @@ internal static class SourceKeys
         {
             Group = "Response", Importance = ConfigImportance.Low
         },
-        new(TimePointer, ConfigType.String, "The old way to name the time.") { Group = "Response", Importance = ConfigImportance.Low },
+        new(TimePointer, ConfigType.String, "The old way to name the time.")
+        {
+            Group = "Response",
+            Importance = ConfigImportance.Low,
+        },
         DefineClassKey(
-            TimeParser, "http.response.timestamp.EpochMillisOrDelegateTimestampParser", "http.response.timestamp.EpochMillisTimestampParser",
-            "http.response.timestamp.DateTimeFormatterTimestampParser", "http.response.timestamp.NattyTimestampParser"),
+            TimeParser,
+            "http.response.timestamp.EpochMillisOrDelegateTimestampParser",
+            "http.response.timestamp.EpochMillisTimestampParser",
+            "http.response.timestamp.DateTimeFormatterTimestampParser",
+            "http.response.timestamp.NattyTimestampParser"),
         new(TimePattern, ConfigType.String, "How times are written. Left out, ISO 8601 and numbers of seconds or milliseconds are read.")
         {
             Group = "Response", Importance = ConfigImportance.Low
@@ -152,9 +229,15 @@ internal static class SourceKeys
         {
             Default = "UTC", Group = "Response", Importance = ConfigImportance.Low,
             FindProblem = value =>
-                TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _) ? null : "There is no such time zone"
+                TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _)
+                    ? null
+                    : "There is no such time zone"
         },
-        DefineClassKey(Mapper, "http.record.SchemedKvSourceRecordMapper", "http.record.StringKvSourceRecordMapper", "http.record.JsonSourceRecordMapper"),
+        DefineClassKey(
+            Mapper,
+            "http.record.SchemedKvSourceRecordMapper",
+            "http.record.StringKvSourceRecordMapper",
+            "http.record.JsonSourceRecordMapper"),
         new(Order, ConfigType.String, "The order of the list by time. IMPLICIT finds it out.")
         {
             Default = "IMPLICIT", Group = "Response", AllowedValues = ["ASC", "DESC", "IMPLICIT"]
@@ -165,7 +248,10 @@ internal static class SourceKeys
         DefineClassKey(Timer, "timer.AdaptableIntervalTimer", "timer.FixedIntervalTimer"),
         new(Interval, ConfigType.Long, "The time between two requests.")
         {
-            Default = "60000", Importance = ConfigImportance.High, Group = "Timer", FindProblem = ConfigChecks.AtLeast(0)
+            Default = "60000",
+            Importance = ConfigImportance.High,
+            Group = "Timer",
+            FindProblem = ConfigChecks.AtLeast(0)
         },
         new(CatchUpInterval, ConfigType.Long, "The time between two requests while the records that come are old.")
         {
@@ -177,7 +263,11 @@ internal static class SourceKeys
         {
             Group = "Pages"
         },
-        new(NextHeader, ConfigType.Boolean, "Whether the next page is the one that the header Link names.") { Default = "false", Group = "Pages" },
+        new(NextHeader, ConfigType.Boolean, "Whether the next page is the one that the header Link names.")
+        {
+            Default = "false",
+            Group = "Pages",
+        },
         new(NextParam, ConfigType.String, "The parameter that takes the token of the next page.") { Group = "Pages" },
         new(
             OffsetParam, ConfigType.String,
@@ -186,7 +276,12 @@ internal static class SourceKeys
             Group = "Pages"
         },
         new(NumberParam, ConfigType.String, "A parameter that takes the number of the page. The list ends with an empty page.") { Group = "Pages" },
-        new(FirstNumber, ConfigType.Int, "The number of the first page.") { Default = "1", Group = "Pages", Importance = ConfigImportance.Low },
+        new(FirstNumber, ConfigType.Int, "The number of the first page.")
+        {
+            Default = "1",
+            Group = "Pages",
+            Importance = ConfigImportance.Low,
+        },
     ];
 
     /// <summary>The class name without its package, for comparison.</summary>
@@ -194,9 +289,13 @@ internal static class SourceKeys
 
     private static string RemovePackage(string name) => name[(name.LastIndexOf('.') + 1)..];
 
-    public static string? FindRangeProblem(object value) => ConfigChecks.ErrorOf(() => StatusCodes.Parse((string)value));
+    public static string? FindRangeProblem(object value) =>
+        ConfigChecks.ErrorOf(() => StatusCodes.Parse((string)value));
 
-    /// <summary>A setting that names a Java class in castorm's connector. Only the classes that ship with that connector are accepted.</summary>
+    /// <summary>
+    /// A setting that names a Java class in castorm's connector. Only the classes that ship with that connector are
+    /// accepted.
+    /// </summary>
     private static ConfigKey DefineClassKey(string name, params string[] classes)
     {
         var simpleNames = classes.Select(RemovePackage).ToList();

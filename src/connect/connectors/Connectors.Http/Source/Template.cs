@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// A string with placeholders for properties of the offset: <c>since=${offset.timestamp}</c>. Values are escaped, so that they
-/// cannot change its structure.
+/// A string with placeholders for properties of the offset: <c>since=${offset.timestamp}</c>. Values are escaped, so
+/// that they cannot change its structure.
 /// </summary>
 internal sealed class Template
 {
@@ -77,9 +77,12 @@ internal sealed class Template
 
     /// <param name="escape">For the values that are filled in.</param>
     /// <returns>Null where the offset lacks a property.</returns>
-    public string? Fill(IReadOnlyDictionary<string, string?> offset, Func<string, string> escape) => Fill(offset, (value, _) => escape(value));
+    public string? Fill(IReadOnlyDictionary<string, string?> offset, Func<string, string> escape) =>
+        Fill(offset, (value, _) => escape(value));
 
-    /// <summary>For JSON: within quotes, a value is escaped; elsewhere it is a number, a boolean, null, or gets quotes.</summary>
+    /// <summary>
+    /// For JSON: within quotes, a value is escaped; elsewhere it is a number, a boolean, null, or gets quotes.
+    /// </summary>
     /// <inheritdoc cref="Fill(IReadOnlyDictionary{string, string?}, Func{string, string})"/>
     public string? FillJson(IReadOnlyDictionary<string, string?> offset) => Fill(offset, EscapeJson);
 
@@ -106,7 +109,9 @@ internal sealed class Template
         try
         {
             var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(value));
-            return reader.Read() && reader.TokenType is JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False or JsonTokenType.Null
+            return reader.Read()
+                && reader.TokenType is JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False
+                    or JsonTokenType.Null
                 && !reader.Read();
         }
         catch (JsonException)

@@ -11,17 +11,21 @@ internal static class Signatures
     private const string Bearer = "Bearer ";
     private const long MaxUnixSeconds = 253_402_300_799;
 
-    /// <summary>The maximum age of a Stripe signature. It includes the time, so that an intercepted request cannot be replayed later.</summary>
+    /// <summary>
+    /// The maximum age of a Stripe signature. It includes the time, so that an intercepted request cannot be replayed
+    /// later.
+    /// </summary>
     private static readonly TimeSpan MaxStripeSignatureAge = TimeSpan.FromMinutes(5);
 
     /// <returns>The reason to reject the request; null if it is valid.</returns>
-    public static string? FindProblem(WebhookSettings settings, IHeaderDictionary headers, byte[] body, DateTimeOffset now) => settings.Proof switch
-    {
-        WebhookProof.Secret => FindSecretProblem(settings, headers[settings.SecretHeader].ToString()),
-        WebhookProof.GitHub => FindGitHubProblem(settings.Secret, headers["X-Hub-Signature-256"].ToString(), body),
-        WebhookProof.Stripe => FindStripeProblem(settings.Secret, headers["Stripe-Signature"].ToString(), body, now),
-        _ => null,
-    };
+    public static string? FindProblem(
+        WebhookSettings settings, IHeaderDictionary headers, byte[] body, DateTimeOffset now) => settings.Proof switch
+        {
+            WebhookProof.Secret => FindSecretProblem(settings, headers[settings.SecretHeader].ToString()),
+            WebhookProof.GitHub => FindGitHubProblem(settings.Secret, headers["X-Hub-Signature-256"].ToString(), body),
+            WebhookProof.Stripe => FindStripeProblem(settings.Secret, headers["Stripe-Signature"].ToString(), body, now),
+            _ => null,
+        };
 
     private static string? FindSecretProblem(WebhookSettings settings, string value)
     {
@@ -50,13 +54,16 @@ internal static class Signatures
         var parts = header.Split(',').Select(part => part.Split('=', 2)).Where(part => part.Length == 2)
             .Select(part => (Name: part[0].Trim(), Value: part[1])).ToList();
         var time = parts.FirstOrDefault(part => part.Name == "t").Value;
-        if (!long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds > MaxUnixSeconds)
+        if (!long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
+            || seconds > MaxUnixSeconds)
         {
             return "The header Stripe-Signature is missing or wrong.";
         }
 
         // While a secret is being rotated, the header has one signature for each of the two secrets.
-        if (!parts.Any(part => part.Name == "v1" && IsValidSignature(secret, [.. Encoding.UTF8.GetBytes($"{time}."), .. body], part.Value)))
+        if (!parts.Any(
+            part => part.Name == "v1"
+                && IsValidSignature(secret, [.. Encoding.UTF8.GetBytes($"{time}."), .. body], part.Value)))
         {
             return "The header Stripe-Signature is missing or wrong.";
         }
@@ -69,6 +76,7 @@ internal static class Signatures
     {
         var expected = HMACSHA256.HashData(Encoding.UTF8.GetBytes(secret), payload);
         return CryptographicOperations.FixedTimeEquals(
-            Encoding.ASCII.GetBytes(Convert.ToHexStringLower(expected)), Encoding.UTF8.GetBytes(signature.ToLowerInvariant()));
+            Encoding.ASCII.GetBytes(Convert.ToHexStringLower(expected)),
+            Encoding.UTF8.GetBytes(signature.ToLowerInvariant()));
     }
 }

@@ -36,7 +36,8 @@ internal sealed record WebhookBody(Schema? Schema, object? Value, string? Key)
 
             return new WebhookBody(Schema.Bytes, body, Key: null);
         }
-        catch (Exception e) when (e is JsonException or DecoderFallbackException or InvalidOperationException or InvalidDataException)
+        catch (Exception e)
+            when (e is JsonException or DecoderFallbackException or InvalidOperationException or InvalidDataException)
         {
             throw new DataException($"The body is no {name}: {e.Message}", e);
         }

@@ -13,7 +13,8 @@ internal sealed record WebhookRequest(string Topic, WebhookBody Body, IReadOnlyL
 
 /// <summary>Accepts requests on one port, and serves each when its record is in the topic.</summary>
 /// <param name="deliver">Completes when the record is in the topic, and throws if it will not get there.</param>
-internal sealed class WebhookServer(WebhookSettings settings, IPluginContext task, Func<WebhookRequest, CancellationToken, Task> deliver)
+internal sealed class WebhookServer(
+    WebhookSettings settings, IPluginContext task, Func<WebhookRequest, CancellationToken, Task> deliver)
     : IAsyncDisposable
 {
     /// <summary>A high limit, because idle connections cost little.</summary>
@@ -45,7 +46,9 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
-            throw new ConnectException($"{settings.Listen} cannot be listened on ({WebhookSettings.ListenKey}): {e.GetBaseException().Message}", e);
+            throw new ConnectException(
+                $"{settings.Listen} cannot be listened on ({WebhookSettings.ListenKey}): {e.GetBaseException().Message}",
+                e);
         }
     }
 
@@ -72,7 +75,8 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         if (!_requestSlots.Wait(0))
         {
             context.Response.Headers.RetryAfter = "1";
-            await WriteResponseAsync(context, Status503ServiceUnavailable, "There are too many requests at once. Try again.");
+            await WriteResponseAsync(
+                context, Status503ServiceUnavailable, "There are too many requests at once. Try again.");
             return;
         }
 
@@ -81,7 +85,8 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
             var (status, message) = await ValidateAndDeliverAsync(context);
             if (status is Status400BadRequest or Status413PayloadTooLarge or Status415UnsupportedMediaType)
             {
-                // The body is at fault, so a retry cannot succeed. Other errors are temporary, or the request is not meant as a record.
+                // The body is at fault, so a retry cannot succeed. Other errors are temporary, or the request is not
+                // meant as a record.
                 task.ReportDropped($"POST {context.Request.Path} from {context.Connection.RemoteIpAddress}", message);
             }
 
@@ -102,7 +107,8 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         var request = context.Request;
         if (request.Headers.Origin is [{ } origin] && !settings.AllowsOrigin(origin))
         {
-            return (Status403Forbidden, $"Pages of {origin} may not post. If the site is yours, add it to {WebhookSettings.AllowedOriginsKey}.");
+            return (Status403Forbidden,
+                $"Pages of {origin} may not post. If the site is yours, add it to {WebhookSettings.AllowedOriginsKey}.");
         }
 
         var path = request.Path.Value ?? "/";
@@ -126,7 +132,9 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         }
         catch (BadHttpRequestException e)
         {
-            var message = e.StatusCode == Status413PayloadTooLarge ? $"The body is larger than {settings.MaxBytes} bytes." : e.Message;
+            var message = e.StatusCode == Status413PayloadTooLarge
+                ? $"The body is larger than {settings.MaxBytes} bytes."
+                : e.Message;
             return (e.StatusCode, message);
         }
 
@@ -151,11 +159,14 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
 
     private async Task<(int Status, string Message)> DeliverRecordAsync(HttpRequest request, string topic, byte[] bytes)
     {
-        var headers = settings.Headers.SelectMany(name => request.Headers[name].Select(value => new Header(name, Schema.String, value))).ToList();
+        var headers = settings.Headers.SelectMany(
+            name => request.Headers[name].Select(value => new Header(name, Schema.String, value))).ToList();
         using var timeout = new CancellationTokenSource(settings.Timeout);
         try
         {
-            await deliver(new WebhookRequest(topic, WebhookBody.Read(request.ContentType, bytes, settings.KeyPointer), headers), timeout.Token);
+            await deliver(
+                new WebhookRequest(topic, WebhookBody.Read(request.ContentType, bytes, settings.KeyPointer), headers),
+                timeout.Token);
             return (Status200OK, "The record has arrived.");
         }
         catch (DataException e)
@@ -164,7 +175,8 @@ internal sealed class WebhookServer(WebhookSettings settings, IPluginContext tas
         }
         catch (OperationCanceledException)
         {
-            return (Status503ServiceUnavailable, "The record has not arrived yet. It may come twice when it is sent again.");
+            return (Status503ServiceUnavailable,
+                "The record has not arrived yet. It may come twice when it is sent again.");
         }
     }
 }

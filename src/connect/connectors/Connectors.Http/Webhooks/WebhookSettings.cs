@@ -15,12 +15,22 @@ internal enum WebhookProof
 }
 
 /// <summary>The settings of webhooks. They are Milena's own.</summary>
-/// <param name="Topics">The topic for each path. A path that ends in an asterisk matches all paths with that prefix.</param>
+/// <param name="Topics">
+/// The topic for each path. A path that ends in an asterisk matches all paths with that prefix.
+/// </param>
 /// <param name="KeyPointer">Null for records without keys.</param>
 internal sealed record WebhookSettings(
-    IPEndPoint Listen, IReadOnlyList<KeyValuePair<string, string>> Topics, WebhookProof Proof, string Secret, string SecretHeader, long MaxBytes,
-    int MaxRequests, TimeSpan Timeout,
-    JsonPointer? KeyPointer, IReadOnlyList<string> Headers, IReadOnlyList<string> AllowedOrigins)
+    IPEndPoint Listen,
+    IReadOnlyList<KeyValuePair<string, string>> Topics,
+    WebhookProof Proof,
+    string Secret,
+    string SecretHeader,
+    long MaxBytes,
+    int MaxRequests,
+    TimeSpan Timeout,
+    JsonPointer? KeyPointer,
+    IReadOnlyList<string> Headers,
+    IReadOnlyList<string> AllowedOrigins)
 {
     public const string ListenKey = "webhook.listen";
     public const string TopicsKey = "webhook.topics";
@@ -73,7 +83,11 @@ internal sealed record WebhookSettings(
             Default = "30000", Group = "Limits", FindProblem = ConfigChecks.AtLeast(1)
         },
         new(PointerKey, ConfigType.String, "The record's key within a JSON body: /id.") { Group = "Records" },
-        new(HeadersKey, ConfigType.List, "Headers of the request that the record gets as well: X-GitHub-Event.") { Default = "", Group = "Records" },
+        new(HeadersKey, ConfigType.List, "Headers of the request that the record gets as well: X-GitHub-Event.")
+        {
+            Default = "",
+            Group = "Records",
+        },
     ];
 
     /// <exception cref="ConfigException">A setting is wrong.</exception>
@@ -90,7 +104,8 @@ internal sealed record WebhookSettings(
         var topics = PairList.Parse(TopicsKey, config.GetString(TopicsKey));
         if (!IPEndPoint.TryParse(listen, out var endPoint) || !listen.Contains(':', StringComparison.Ordinal))
         {
-            throw new ConfigException($"{ListenKey} must be an address and a port such as 127.0.0.1:8089, and not '{listen}'.");
+            throw new ConfigException(
+                $"{ListenKey} must be an address and a port such as 127.0.0.1:8089, and not '{listen}'.");
         }
 
         if (topics.Count == 0 || !topics.All(topic => topic.Key.StartsWith('/') && topic.Value.Length > 0))
@@ -118,7 +133,10 @@ internal sealed record WebhookSettings(
             [.. config.GetList(AllowedOriginsKey).Where(text => text.Length > 0)]);
     }
 
-    /// <summary>Whether a web page may post. Browsers name its site in every POST, also if the site's name resolves to this port.</summary>
+    /// <summary>
+    /// Whether a web page may post. Browsers name its site in every POST, also if the site's name resolves to this
+    /// port.
+    /// </summary>
     public bool AllowsOrigin(string origin)
     {
         var reliesOnLoopback = Proof == WebhookProof.None && IPAddress.IsLoopback(Listen.Address);
@@ -128,7 +146,9 @@ internal sealed record WebhookSettings(
         }
 
         var isLocalPage = Uri.TryCreate(origin, UriKind.Absolute, out var site) && site.IsLoopback;
-        return isLocalPage || AllowedOrigins.Contains("*") || AllowedOrigins.Contains(origin, StringComparer.OrdinalIgnoreCase);
+        return isLocalPage
+            || AllowedOrigins.Contains("*")
+            || AllowedOrigins.Contains(origin, StringComparer.OrdinalIgnoreCase);
     }
 
     /// <returns>Null if no topic is configured for the path.</returns>

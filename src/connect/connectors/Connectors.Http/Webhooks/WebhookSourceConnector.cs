@@ -9,7 +9,8 @@ public sealed class WebhookSourceConnector : SourceConnector
 
     public override ConfigDefinition Config { get; } = WebhookSettings.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         new(ConfigChecks.ProblemsOf(WebhookSettings.TopicsKey, () => WebhookSettings.From(config)));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -22,7 +23,8 @@ public sealed class WebhookSourceConnector : SourceConnector
     }
 
     /// <summary>One task: a port belongs to one listener.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([_settings]);
 
     public override SourceTask CreateTask() => new WebhookSourceTask();

@@ -3,12 +3,17 @@ using System.Threading.Channels;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Passes the webhook's requests to the worker as records, and completes each request when its record has arrived.</summary>
+/// <summary>
+/// Passes the webhook's requests to the worker as records, and completes each request when its record has arrived.
+/// </summary>
 internal sealed class WebhookSourceTask : SourceTask
 {
     private const int MaxBatchSize = 1000;
 
-    /// <summary>The worker reports arrived records only between two polls. So polls are short while senders wait for their responses.</summary>
+    /// <summary>
+    /// The worker reports arrived records only between two polls. So polls are short while senders wait for their
+    /// responses.
+    /// </summary>
     private static readonly TimeSpan ShortPoll = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan LongPoll = TimeSpan.FromSeconds(5);
     private static readonly Dictionary<string, object?> NoOffset = [];
@@ -19,10 +24,12 @@ internal sealed class WebhookSourceTask : SourceTask
     private Channel<Delivery> _queue = null!;
     private WebhookServer? _server;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var settings = WebhookSettings.From(config);
-        _queue = Channel.CreateBounded<Delivery>(new BoundedChannelOptions(settings.MaxRequests) { SingleReader = true });
+        _queue = Channel.CreateBounded<Delivery>(
+            new BoundedChannelOptions(settings.MaxRequests) { SingleReader = true });
         _server = new WebhookServer(settings, context, DeliverAsync);
         await _server.StartAsync(cancellation);
         context.ReportStatus("webhook", $"Listens on {_server.Address.GetLeftPart(UriPartial.Authority)}.");
@@ -69,7 +76,9 @@ internal sealed class WebhookSourceTask : SourceTask
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Stops the server. Senders that are still waiting are notified that their records have not arrived.</summary>
+    /// <summary>
+    /// Stops the server. Senders that are still waiting are notified that their records have not arrived.
+    /// </summary>
     public override async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
@@ -85,7 +94,8 @@ internal sealed class WebhookSourceTask : SourceTask
     private async Task DeliverAsync(WebhookRequest request, CancellationToken cancellation)
     {
         var (schema, value, key) = request.Body;
-        var partition = _partitions.GetOrAdd(request.Topic, topic => new Dictionary<string, object?> { ["topic"] = topic });
+        var partition = _partitions.GetOrAdd(
+            request.Topic, topic => new Dictionary<string, object?> { ["topic"] = topic });
         var keySchema = key is null ? null : Schema.String;
         var record = new SourceRecord(
             partition, NoOffset, request.Topic, schema, value, keySchema, key, Timestamp: DateTimeOffset.UtcNow)
@@ -101,7 +111,8 @@ internal sealed class WebhookSourceTask : SourceTask
         }
         finally
         {
-            // Drop a record whose sender was asked to retry, so that repeats do not pile up while the cluster is unavailable.
+            // Drop a record whose sender was asked to retry, so that repeats do not pile up while the cluster is
+            // unavailable.
             delivery.IsGivenUp = !delivery.Arrived.Task.IsCompleted;
         }
     }

@@ -17,7 +17,9 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
     /// <summary>The SQL statement that a sink runs on each new connection; null for none.</summary>
     public string? BeforeWriting { get; private init; }
 
-    /// <summary>False if the settings have SQL that may need other files. The worker decides whether such a connector runs.</summary>
+    /// <summary>
+    /// False if the settings have SQL that may need other files. The worker decides whether such a connector runs.
+    /// </summary>
     private bool IsConfined { get; init; }
 
     /// <exception cref="ConfigException">The URL is invalid, or its database is not supported.</exception>
@@ -52,7 +54,8 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
                 IsConfined = isConfined,
             };
         }
-        catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException or InvalidOperationException)
+        catch (Exception e)
+            when (e is ArgumentException or FormatException or KeyNotFoundException or InvalidOperationException)
         {
             var problem = url is null ? "neither a JDBC URL nor a connection string" : "no URL";
             throw new ConfigException($"The setting {Url} is {problem} for {dialect.Name}: {e.Message}");

@@ -4,7 +4,9 @@ using System.Text.RegularExpressions;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>Finds the worker's files that a driver would open, in the connection string that it gets.</summary>
-/// <remarks>It also knows the drivers of this repository's packages, because a node may keep an earlier version of a package.</remarks>
+/// <remarks>
+/// It also knows the drivers of this repository's packages, because a node may keep an earlier version of a package.
+/// </remarks>
 internal static partial class DatabaseFiles
 {
     private const string DuckDb = "DuckDB";
@@ -14,14 +16,16 @@ internal static partial class DatabaseFiles
 
     private static readonly HashSet<string> PathKeys =
     [
-        "rootcertificate", "sslcertificate", "sslkey", "passfile", "sslca", "sslcert", "cacertificatefile", "certificatefile",
+        "rootcertificate", "sslcertificate", "sslkey", "passfile", "sslca", "sslcert", "cacertificatefile",
+        "certificatefile",
         "serverrsapublickeyfile", "servercertificate", "tnsadmin", "walletlocation", "tokenlocation", "tempdirectory",
     ];
 
     /// <summary>DuckDB has many settings that reach files, and gets more with each version.</summary>
     private static readonly HashSet<string> HarmlessInDuckDb =
     [
-        "accessmode", "threads", "workerthreads", "memorylimit", "maxmemory", "maxtempdirectorysize", "checkpointthreshold", "walautocheckpoint",
+        "accessmode", "threads", "workerthreads", "memorylimit", "maxmemory", "maxtempdirectorysize",
+        "checkpointthreshold", "walautocheckpoint",
         "defaultorder", "defaultnullorder", "preserveinsertionorder",
     ];
 
@@ -95,9 +99,11 @@ internal static partial class DatabaseFiles
         _ when PathKeys.Contains(key) => value.Length == 0 ? [] : [value],
         ("SQLite", "datasource") when value is "" or ":memory:" => [],
         // The driver decodes a URI, and expands |DataDirectory|.
-        ("SQLite", "datasource") when value.StartsWith("file:", StringComparison.OrdinalIgnoreCase) || value.StartsWith('|') => [null],
+        ("SQLite", "datasource")
+            when value.StartsWith("file:", StringComparison.OrdinalIgnoreCase) || value.StartsWith('|') => [null],
         ("SQLite" or DuckDb, "datasource") => [value],
-        (DuckDb, "enableexternalaccess" or "autoinstallknownextensions") when value.Equals("false", StringComparison.OrdinalIgnoreCase) => [],
+        (DuckDb, "enableexternalaccess" or "autoinstallknownextensions")
+            when value.Equals("false", StringComparison.OrdinalIgnoreCase) => [],
         (DuckDb, "lockconfiguration") when value.Equals("true", StringComparison.OrdinalIgnoreCase) => [],
         (DuckDb, _) when !HarmlessInDuckDb.Contains(key) => [null],
         ("Firebird", "servertype") when value.ToLowerInvariant() is not ("0" or "default") => [null],

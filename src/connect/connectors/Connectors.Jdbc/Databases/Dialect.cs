@@ -18,13 +18,17 @@ internal abstract class Dialect
     /// <summary>True if an open result set blocks writers. The source then reads tables in pages.</summary>
     public virtual bool ReadsInPages => false;
 
-    /// <summary>Whether the server reports nullability reliably for the columns of a query, not only for those of a table.</summary>
+    /// <summary>
+    /// Whether the server reports nullability reliably for the columns of a query, not only for those of a table.
+    /// </summary>
     public virtual bool KnowsNullsOfQueries => false;
 
     /// <summary>Whether a column can store values of other types than its declared one.</summary>
     public virtual bool KeepsAnyValue => false;
 
-    /// <summary>Whether the server accepts a time with a UTC offset. If not, the dialect sets its sessions to UTC.</summary>
+    /// <summary>
+    /// Whether the server accepts a time with a UTC offset. If not, the dialect sets its sessions to UTC.
+    /// </summary>
     public virtual bool ReadsOffsets => true;
 
     public virtual bool HoldsZeroBytes => true;
@@ -41,10 +45,16 @@ internal abstract class Dialect
     /// <summary>The SQL statement that a source runs on each new connection; null for none.</summary>
     public virtual string? BeforeReading => null;
 
-    /// <summary>The SQL query for the size of the largest message that the server accepts, in bytes. Null if no limit needs checking.</summary>
+    /// <summary>
+    /// The SQL query for the size of the largest message that the server accepts, in bytes. Null if no limit needs
+    /// checking.
+    /// </summary>
     public virtual string? MaxMessageSqlLength => null;
 
-    /// <summary>What the driver requires of the machine. Added to the error message when the driver reports that it is not supported.</summary>
+    /// <summary>
+    /// What the driver requires of the machine. Added to the error message when the driver reports that it is not
+    /// supported.
+    /// </summary>
     public virtual string? Needs => null;
 
     protected abstract (char Open, char Close) Quotes { get; }
@@ -52,12 +62,15 @@ internal abstract class Dialect
     /// <summary>The SQL query for the catalog, schema, name, type and <see cref="Reach"/> of all tables.</summary>
     protected abstract string TablesSql { get; }
 
-    /// <summary>The SQL query for the fields of each <see cref="Column"/>. It may use @catalog, @schema, @name and @whole (the full name).</summary>
+    /// <summary>
+    /// The SQL query for the fields of each <see cref="Column"/>. It may use @catalog, @schema, @name and @whole (the
+    /// full name).
+    /// </summary>
     protected abstract string ColumnsSql { get; }
 
     /// <summary>
-    /// The SQL query for a table's incarnation: a string that changes when the table is recreated. It may also change when the table is altered,
-    /// rebuilt or restored. The query has the parameters of <see cref="ColumnsSql"/>.
+    /// The SQL query for a table's incarnation: a string that changes when the table is recreated. It may also change
+    /// when the table is altered, rebuilt or restored. The query has the parameters of <see cref="ColumnsSql"/>.
     /// </summary>
     protected abstract string IncarnationSql { get; }
 
@@ -110,7 +123,9 @@ internal abstract class Dialect
 
     public string Quote(TableName table) => string.Join('.', table.Parts.Select(Quote));
 
-    /// <summary>Parses a table name from the settings. It may be quoted, and qualified with a schema and a catalog.</summary>
+    /// <summary>
+    /// Parses a table name from the settings. It may be quoted, and qualified with a schema and a catalog.
+    /// </summary>
     public virtual TableName ParseName(string text) => SplitName(text) switch
     {
         [var catalog, var schema, var name] => new TableName(catalog, schema, name),
@@ -119,7 +134,8 @@ internal abstract class Dialect
         _ => throw new ConfigException($"'{text}' is no name of a table."),
     };
 
-    public virtual async Task<IReadOnlyList<TableEntry>> ListTablesAsync(DbConnection connection, CancellationToken cancellation)
+    public virtual async Task<IReadOnlyList<TableEntry>> ListTablesAsync(
+        DbConnection connection, CancellationToken cancellation)
     {
         await using var command = connection.CreateCommand();
         command.CommandText = TablesSql;
@@ -137,7 +153,8 @@ internal abstract class Dialect
     }
 
     /// <returns>Empty if the table does not exist.</returns>
-    public virtual async Task<IReadOnlyList<Column>> ListColumnsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    public virtual async Task<IReadOnlyList<Column>> ListColumnsAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation)
     {
         await using var command = CommandAbout(table, connection, ColumnsSql);
         await using var reader = await command.ExecuteReaderAsync(cancellation);
@@ -153,20 +170,25 @@ internal abstract class Dialect
     }
 
     /// <inheritdoc cref="IncarnationSql"/>
-    public virtual async Task<string> FindIncarnationAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    public virtual async Task<string> FindIncarnationAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation)
     {
-        // The second subquery uses the table only to wait for a transaction that is replacing it, as the query for the rows would.
-        await using var command = CommandAbout(table, connection, $"SELECT ({IncarnationSql}), (SELECT COUNT(*) FROM {Quote(table)} WHERE 1 = 0)");
+        // The second subquery uses the table only to wait for a transaction that is replacing it, as the query for the
+        // rows would.
+        await using var command = CommandAbout(
+            table, connection, $"SELECT ({IncarnationSql}), (SELECT COUNT(*) FROM {Quote(table)} WHERE 1 = 0)");
         return Convert.ToString(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture) ?? "";
     }
 
-    public virtual async Task<IReadOnlyList<Column>> DescribeQueryAsync(DbConnection connection, string query, CancellationToken cancellation)
+    public virtual async Task<IReadOnlyList<Column>> DescribeQueryAsync(
+        DbConnection connection, string query, CancellationToken cancellation)
     {
         await using var command = connection.CreateCommand();
         command.CommandText = query;
         await using var reader = await command.ExecuteReaderAsync(CommandBehavior.SchemaOnly, cancellation);
 
-        // An outer join can make a NOT NULL column null. Trust the nullability only if the server reports it for the query itself.
+        // An outer join can make a NOT NULL column null. Trust the nullability only if the server reports it for the
+        // query itself.
         var columns = await reader.GetColumnSchemaAsync(cancellation);
         return [.. columns.Select(column => new Column(column.ColumnName, TypeOf(column), IsNullable(column)))];
 
@@ -187,7 +209,10 @@ internal abstract class Dialect
 
     public abstract ColumnType Classify(TypeName type);
 
-    /// <summary>The SELECT expression for a column. A dialect converts the column if the driver could not read its full value otherwise.</summary>
+    /// <summary>
+    /// The SELECT expression for a column. A dialect converts the column if the driver could not read its full value
+    /// otherwise.
+    /// </summary>
     public virtual string Select(Column column) => column.Formula ?? Quote(column.Name);
 
     /// <summary>Sets the format in which the server sends each column of the command's result.</summary>
@@ -210,37 +235,58 @@ internal abstract class Dialect
         var value => Convert.ToDateTime(value, CultureInfo.InvariantCulture),
     });
 
-    /// <summary>A value for which <see cref="ReadTime"/> gives null, as a text that sorts like it: <c>2025-02-30 00:00:00.000000</c>.</summary>
+    /// <summary>
+    /// A value for which <see cref="ReadTime"/> gives null, as a text that sorts like it:
+    /// <c>2025-02-30 00:00:00.000000</c>.
+    /// </summary>
     /// <returns>Null if the database keeps no such dates.</returns>
     public virtual string? ReadInvalidTime(DbDataReader reader, int ordinal) => null;
 
-    /// <summary>The SQL expression for a time in the form of <see cref="ReadInvalidTime"/>. Null if the database keeps no such dates.</summary>
+    /// <summary>
+    /// The SQL expression for a time in the form of <see cref="ReadInvalidTime"/>. Null if the database keeps no such
+    /// dates.
+    /// </summary>
     public virtual string? FormatTime(string time) => null;
 
     /// <summary>The time since midnight. It may be 24:00, and in MySQL any duration.</summary>
     public virtual TimeSpan ReadTimeOfDay(DbDataReader reader, int ordinal) => reader.GetFieldValue<TimeSpan>(ordinal);
 
-    /// <summary>Converts a table's timestamp columns, if necessary, so that their values can be compared with each other.</summary>
+    /// <summary>
+    /// Converts a table's timestamp columns, if necessary, so that their values can be compared with each other.
+    /// </summary>
     public virtual IReadOnlyList<Column> Align(IReadOnlyList<Column> times) => times;
 
-    /// <summary>Whether a column of this kind can serve as a timestamp column, which holds the time of a row's last change.</summary>
+    /// <summary>
+    /// Whether a column of this kind can serve as a timestamp column, which holds the time of a row's last change.
+    /// </summary>
     public virtual bool IsTime(ColumnKind kind) => kind is ColumnKind.Timestamp or ColumnKind.Moment or ColumnKind.Date;
 
-    /// <summary>The SQL expression for the current time minus a delay, comparable with a column of the given type.</summary>
+    /// <summary>
+    /// The SQL expression for the current time minus a delay, comparable with a column of the given type.
+    /// </summary>
     /// <param name="zone">Null if <c>db.timezone</c> is not set.</param>
     /// <param name="isEarly">
-    /// Matters only without a zone, when the column may hold local time or UTC. True prefers the earlier clock: a time ahead of the column would skip
-    /// changes, while a time behind it only delays them.
+    /// Matters only without a zone, when the column may hold local time or UTC. True prefers the earlier clock: a time
+    /// ahead of the column would skip changes, while a time behind it only delays them.
     /// </param>
     /// <returns>Null if the dialect has <see cref="ReadNowAsync"/> instead.</returns>
     public virtual string? Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly) => null;
 
-    /// <summary>The value of <see cref="Now"/>, for <see cref="SetTime"/>. Null if the dialect has an expression for it.</summary>
+    /// <summary>
+    /// The value of <see cref="Now"/>, for <see cref="SetTime"/>. Null if the dialect has an expression for it.
+    /// </summary>
     public virtual Task<WideTime?> ReadNowAsync(
-        DbConnection connection, string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly, CancellationToken cancellation) =>
+        DbConnection connection,
+        string columnType,
+        TimeSpan delay,
+        TimeZoneInfo? zone,
+        bool isEarly,
+        CancellationToken cancellation) =>
         Task.FromResult<WideTime?>(null);
 
-    /// <summary>The SQL expression for a column's time, comparable with a parameter from <see cref="SetTime"/>.</summary>
+    /// <summary>
+    /// The SQL expression for a column's time, comparable with a parameter from <see cref="SetTime"/>.
+    /// </summary>
     public virtual string TimeIn(Column column) => Select(column);
 
     /// <summary>The SQL condition for rows in which a column has no time that could be a position.</summary>
@@ -259,8 +305,11 @@ internal abstract class Dialect
     public static string Insert(string table, IEnumerable<string> columns, IEnumerable<string> values) =>
         $"INSERT INTO {table} ({string.Join(", ", columns)}) VALUES ({string.Join(", ", values)})";
 
-    /// <param name="values">The SQL expressions for the VALUES clause: first for the keys, then for the other columns.</param>
-    public abstract string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values);
+    /// <param name="values">
+    /// The SQL expressions for the VALUES clause: first for the keys, then for the other columns.
+    /// </param>
+    public abstract string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values);
 
     /// <summary>Whether the database can store the given NaN or infinity.</summary>
     public virtual bool Holds(double notFinite) => false;
@@ -271,7 +320,8 @@ internal abstract class Dialect
     public virtual string? WriteTime(WideTime time, TimeSpan? offset) => null;
 
     /// <param name="value">
-    /// The field's value, possibly converted by <see cref="ColumnWriter"/>. Instants are of type <see cref="DateTimeOffset"/>.
+    /// The field's value, possibly converted by <see cref="ColumnWriter"/>. Instants are of type
+    /// <see cref="DateTimeOffset"/>.
     /// </param>
     public virtual void SetValue(DbParameter parameter, Schema schema, object? value) => parameter.Value = value switch
     {
@@ -284,10 +334,13 @@ internal abstract class Dialect
 
     /// <summary>Sets a value for a column of a known type.</summary>
     /// <exception cref="Connect.Api.DataException">The column cannot hold the value.</exception>
-    public virtual void SetValue(DbParameter parameter, Schema schema, object? value, TypeName name, ColumnType column) =>
+    public virtual void SetValue(
+        DbParameter parameter, Schema schema, object? value, TypeName name, ColumnType column) =>
         SetValue(parameter, schema, value);
 
-    /// <summary>Whether the error is transient, such as a lock conflict, or a server that is unreachable, read-only or full.</summary>
+    /// <summary>
+    /// Whether the error is transient, such as a lock conflict, or a server that is unreachable, read-only or full.
+    /// </summary>
     public virtual bool IsTransient(Exception error) =>
         error is DbException { IsTransient: true } or TimeoutException or SocketException or IOException
             || (error.InnerException is { } inner && IsTransient(inner));
@@ -296,9 +349,12 @@ internal abstract class Dialect
     public abstract bool IsDataError(DbException error);
 
     /// <summary>Whether a rollback undoes what was written to the table.</summary>
-    public virtual Task<bool> HasTransactionsAsync(DbConnection connection, TableName table, CancellationToken cancellation) => Task.FromResult(true);
+    public virtual Task<bool> HasTransactionsAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation) => Task.FromResult(true);
 
-    /// <summary>The type of a new column for decimals without a fixed scale; null if it is the type for other decimals.</summary>
+    /// <summary>
+    /// The type of a new column for decimals without a fixed scale; null if it is the type for other decimals.
+    /// </summary>
     public virtual string? VariableDecimalColumn => null;
 
     public abstract bool IsMissingTable(DbException error);
@@ -351,7 +407,13 @@ internal abstract class Dialect
     {
         var command = connection.CreateCommand();
         command.CommandText = sql;
-        foreach (var (name, value) in new[] { ("catalog", table.Catalog), ("schema", table.Schema), ("name", table.Name), ("whole", Quote(table)) })
+        foreach (var (name, value) in new[]
+        {
+            ("catalog", table.Catalog),
+            ("schema", table.Schema),
+            ("name", table.Name),
+            ("whole", Quote(table)),
+        })
         {
             if (sql.Contains("@" + name, StringComparison.Ordinal))
             {
@@ -369,7 +431,8 @@ internal abstract class Dialect
     private static bool IsPlainIdentifier(string name) =>
         name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(c => c == '_' || char.IsAsciiLetterOrDigit(c));
 
-    private static string? GetStringOrNull(DbDataReader reader, int ordinal) => reader.IsDBNull(ordinal) ? null : reader.GetString(ordinal);
+    private static string? GetStringOrNull(DbDataReader reader, int ordinal) =>
+        reader.IsDBNull(ordinal) ? null : reader.GetString(ordinal);
 
     private static bool IsTrue(DbDataReader reader, int ordinal) =>
         !reader.IsDBNull(ordinal) && Convert.ToBoolean(reader.GetValue(ordinal), CultureInfo.InvariantCulture);

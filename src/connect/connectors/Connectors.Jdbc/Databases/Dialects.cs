@@ -20,8 +20,11 @@ internal static class Dialects
             $"No driver for 'jdbc:{scheme}:' is known. There are {string.Join(", ", ListSchemes(installed).Select(item => $"jdbc:{item}:"))}. "
             + GetInstallAdvice(scheme));
 
-    /// <param name="name">The value of <c>dialect.name</c>, named as in Confluent's connector. If null or empty, the dialect is guessed.</param>
-    public static Dialect GetForConnectionString(string text, string? name, bool quotesNames, IEnumerable<DatabaseDialect> installed)
+    /// <param name="name">
+    /// The value of <c>dialect.name</c>, named as in Confluent's connector. If null or empty, the dialect is guessed.
+    /// </param>
+    public static Dialect GetForConnectionString(
+        string text, string? name, bool quotesNames, IEnumerable<DatabaseDialect> installed)
     {
         var scheme = (name ?? "").Trim().ToLowerInvariant();
         if (scheme.Length == 0)
@@ -38,18 +41,21 @@ internal static class Dialects
             $"It may be {string.Join(", ", ListSchemes(installed))}, also with DatabaseDialect behind it. {GetInstallAdvice(scheme)}");
     }
 
-    private static Dialect? FindDialect(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) => scheme switch
-    {
-        "mysql" or "mariadb" => new MySqlDialect { QuotesNames = quotesNames },
-        "postgresql" => new PostgreSqlDialect { QuotesNames = quotesNames },
-        "sqlserver" => new SqlServerDialect { QuotesNames = quotesNames },
-        "sqlite" => new SqliteDialect { QuotesNames = quotesNames },
-        _ => FindInstalledDialect(scheme, quotesNames, installed),
-    };
+    private static Dialect? FindDialect(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) =>
+        scheme switch
+        {
+            "mysql" or "mariadb" => new MySqlDialect { QuotesNames = quotesNames },
+            "postgresql" => new PostgreSqlDialect { QuotesNames = quotesNames },
+            "sqlserver" => new SqlServerDialect { QuotesNames = quotesNames },
+            "sqlite" => new SqliteDialect { QuotesNames = quotesNames },
+            _ => FindInstalledDialect(scheme, quotesNames, installed),
+        };
 
-    private static InstalledDialect? FindInstalledDialect(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed)
+    private static InstalledDialect? FindInstalledDialect(
+        string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed)
     {
-        var description = installed.FirstOrDefault(dialect => dialect.Schemes.Contains(scheme, StringComparer.OrdinalIgnoreCase));
+        var description = installed.FirstOrDefault(
+            dialect => dialect.Schemes.Contains(scheme, StringComparer.OrdinalIgnoreCase));
         return description is null ? null : new InstalledDialect(description) { QuotesNames = quotesNames };
     }
 
@@ -69,13 +75,16 @@ internal static class Dialects
     /// <summary>Guesses the database from keywords that are typical of its driver's connection strings.</summary>
     private static string GuessScheme(string text)
     {
-        var names = text.Split(';').Select(pair => pair.Split('=')[0].Trim().Replace(" ", "").ToLowerInvariant()).ToHashSet();
+        var names = text.Split(';')
+            .Select(pair => pair.Split('=')[0].Trim().Replace(" ", "").ToLowerInvariant())
+            .ToHashSet();
         if (names.Contains("host") || names.Contains("searchpath"))
         {
             return "postgresql";
         }
 
-        if (names.Overlaps(["initialcatalog", "trustservercertificate", "integratedsecurity", "encrypt", "trusted_connection"]))
+        if (names.Overlaps(
+            ["initialcatalog", "trustservercertificate", "integratedsecurity", "encrypt", "trusted_connection"]))
         {
             return "sqlserver";
         }

@@ -6,7 +6,8 @@ namespace Milena.Connectors.Jdbc;
 /// <param name="Scheme">What follows <c>jdbc:</c>, such as <c>mysql</c>.</param>
 /// <param name="Database">The name of the database, or its file; null for none.</param>
 /// <param name="Properties">The names are case-insensitive.</param>
-internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, string? Database, IReadOnlyDictionary<string, string> Properties)
+internal sealed record JdbcUrl(
+    string Scheme, IReadOnlyList<JdbcHost> Hosts, string? Database, IReadOnlyDictionary<string, string> Properties)
 {
     private const string Prefix = "jdbc:";
     private const int MySqlPort = 3306;
@@ -30,7 +31,10 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         };
     }
 
-    /// <summary>Removes a variant, as in <c>mysql:replication://</c>. Such URLs list several servers; the first that responds is used.</summary>
+    /// <summary>
+    /// Removes a variant, as in <c>mysql:replication://</c>. Such URLs list several servers; the first that responds is
+    /// used.
+    /// </summary>
     private static string RemoveVariant(string rest)
     {
         var slashes = rest.IndexOf("//", StringComparison.Ordinal);
@@ -49,7 +53,11 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
                 throw CreateMalformedUrlError(scheme, "//host:port/database");
             }
 
-            return new JdbcUrl(scheme, [new JdbcHost("localhost", port)], NullIfEmpty(Uri.UnescapeDataString(address.TrimStart('/'))), properties);
+            return new JdbcUrl(
+                scheme,
+                [new JdbcHost("localhost", port)],
+                NullIfEmpty(Uri.UnescapeDataString(address.TrimStart('/'))),
+                properties);
         }
 
         var (authority, path) = SplitAtFirst(address[2..], '/');
@@ -88,7 +96,8 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
             properties);
     }
 
-    private static string RemoveBraces(string value) => value is ['{', .., '}'] ? value[1..^1].Replace("}}", "}") : value;
+    private static string RemoveBraces(string value) =>
+        value is ['{', .., '}'] ? value[1..^1].Replace("}}", "}") : value;
 
     private static JdbcUrl ParseSqlite(string rest)
     {
@@ -97,7 +106,10 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         return new JdbcUrl("sqlite", [], database, ParseProperties(query ?? "", '&', Uri.UnescapeDataString));
     }
 
-    /// <summary>Only an installed dialect knows the form of its address, so <see cref="Database"/> gets all that precedes the properties.</summary>
+    /// <summary>
+    /// Only an installed dialect knows the form of its address, so <see cref="Database"/> gets all that precedes the
+    /// properties.
+    /// </summary>
     private static JdbcUrl ParseOther(string scheme, string rest)
     {
         // Oracle's URLs may have a password in quotes.
@@ -110,7 +122,8 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
         }
 
         var (address, query) = SplitAtFirst(rest[searchStart..], '?');
-        return new JdbcUrl(scheme, [], rest[..searchStart] + address, ParseProperties(query ?? "", '&', Uri.UnescapeDataString));
+        return new JdbcUrl(
+            scheme, [], rest[..searchStart] + address, ParseProperties(query ?? "", '&', Uri.UnescapeDataString));
     }
 
     /// <summary>Parses name=value pairs. If the separator is a semicolon, a value in braces may contain it.</summary>
@@ -149,7 +162,8 @@ internal sealed record JdbcUrl(string Scheme, IReadOnlyList<JdbcHost> Hosts, str
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 
-    private static ConfigException CreateMalformedUrlError(string scheme, string form) => new($"The connection URL must look like jdbc:{scheme}:{form}.");
+    private static ConfigException CreateMalformedUrlError(string scheme, string form) =>
+        new($"The connection URL must look like jdbc:{scheme}:{form}.");
 }
 
 /// <param name="Port">0 if the URL has no port and the driver must find it.</param>

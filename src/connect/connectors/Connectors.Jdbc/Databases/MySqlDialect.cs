@@ -16,7 +16,10 @@ internal sealed class MySqlDialect : Dialect
     /// <summary>The pseudo-type of a TIMESTAMP column that is converted to the server's local time.</summary>
     private const string LocalTime = "datetime local";
 
-    /// <summary>The URL property of MySQL's Java driver that, when false, keeps the server's SQL mode and does not make it strict.</summary>
+    /// <summary>
+    /// The URL property of MySQL's Java driver that, when false, keeps the server's SQL mode and does not make it
+    /// strict.
+    /// </summary>
     private const string StrictTruncationProperty = "jdbccomplianttruncation";
 
     public override string Name => "MySQL";
@@ -27,7 +30,8 @@ internal sealed class MySqlDialect : Dialect
 
     public override bool ReadsOffsets => false;
 
-    // By default the server disconnects a client that reads no rows for a minute. Writing to topics can stall the source for longer.
+    // By default the server disconnects a client that reads no rows for a minute. Writing to topics can stall the
+    // source for longer.
     public override string? BeforeReading => "SET SESSION net_write_timeout = 86400";
 
     public override string? MaxMessageSqlLength => "SELECT @@max_allowed_packet";
@@ -146,10 +150,12 @@ internal sealed class MySqlDialect : Dialect
     }
 
     /// <remarks>
-    /// The session uses UTC so that each TIMESTAMP has an unambiguous string: local time repeats an hour in autumn and skips one in spring.
-    /// The driver escapes values itself, and must know before it connects whether the server treats backslashes as escapes.
+    /// The session uses UTC so that each TIMESTAMP has an unambiguous string: local time repeats an hour in autumn and
+    /// skips one in spring. The driver escapes values itself, and must know before it connects whether the server
+    /// treats backslashes as escapes.
     /// </remarks>
-    public override async Task OpenAsync(DbConnection connection, string connectionString, CancellationToken cancellation)
+    public override async Task OpenAsync(
+        DbConnection connection, string connectionString, CancellationToken cancellation)
     {
         await base.OpenAsync(connection, connectionString, cancellation);
         await using var command = connection.CreateCommand();
@@ -170,7 +176,9 @@ internal sealed class MySqlDialect : Dialect
         await command.ExecuteNonQueryAsync(cancellation);
     }
 
-    /// <remarks>Enables strict mode. Otherwise the server truncates values that do not fit their columns, with only a warning.</remarks>
+    /// <remarks>
+    /// Enables strict mode. Otherwise the server truncates values that do not fit their columns, with only a warning.
+    /// </remarks>
     public override string? BeforeWriting(JdbcUrl? url)
     {
         var keepsSqlMode = url?.Properties.GetValueOrDefault(StrictTruncationProperty) is { } value && !IsTrue(value);
@@ -183,7 +191,8 @@ internal sealed class MySqlDialect : Dialect
     {
         // A MySQL database is what other systems call a catalog.
         { Catalog: null, Schema: { } database } table => new TableName(database, null, table.Name),
-        { Schema: not null } => throw new ConfigException($"'{text}' has a schema, and {Name} has databases with tables alone."),
+        { Schema: not null } =>
+            throw new ConfigException($"'{text}' has a schema, and {Name} has databases with tables alone."),
         var table => table,
     };
 
@@ -192,7 +201,8 @@ internal sealed class MySqlDialect : Dialect
         var type = (column as MySqlDbColumn)?.ProviderType switch
         {
             MySqlDbType.NewDecimal or MySqlDbType.Decimal =>
-                string.Create(CultureInfo.InvariantCulture, $"decimal({column.NumericPrecision},{column.NumericScale})"),
+                string.Create(
+                    CultureInfo.InvariantCulture, $"decimal({column.NumericPrecision},{column.NumericScale})"),
             MySqlDbType.Bit => string.Create(CultureInfo.InvariantCulture, $"bit({column.ColumnSize})"),
             _ => base.TypeOf(column),
         };
@@ -220,12 +230,15 @@ internal sealed class MySqlDialect : Dialect
         "datetime" => ColumnKind.Timestamp,
         "timestamp" => ColumnKind.Moment,
         "binary" or "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" => ColumnKind.Bytes,
-        "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon" or "geometrycollection"
+        "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon"
+            or "geometrycollection"
             or "vector" => ColumnKind.Bytes,
         _ => ColumnKind.String,
     };
 
-    /// <remarks>Converts FLOAT to DOUBLE, because the server sends only six digits of a FLOAT but all digits of a DOUBLE.</remarks>
+    /// <remarks>
+    /// Converts FLOAT to DOUBLE, because the server sends only six digits of a FLOAT but all digits of a DOUBLE.
+    /// </remarks>
     public override string Select(Column column) =>
         TypeName.Parse(column.Type).Word == "float" ? $"{base.Select(column)} + 0e0" : base.Select(column);
 
@@ -242,10 +255,12 @@ internal sealed class MySqlDialect : Dialect
     public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
     {
         MySqlDateTime { Month: 0 } or MySqlDateTime { Day: 0 } or (short)0 or 0 => null,
-        // ALLOW_INVALID_DATES lets the server keep a 30 February. The calendar repeats every 400 years, and .NET has no year 0.
+        // ALLOW_INVALID_DATES lets the server keep a 30 February. The calendar repeats every 400 years, and .NET has no
+        // year 0.
         MySqlDateTime time when time.Day > DateTime.DaysInMonth((time.Year % 400) + 400, time.Month) => null,
         MySqlDateTime time =>
-            WideTime.OfDate(time.Year, time.Month, time.Day) + new TimeSpan(0, time.Hour, time.Minute, time.Second, 0, time.Microsecond),
+            WideTime.OfDate(time.Year, time.Month, time.Day)
+                + new TimeSpan(0, time.Hour, time.Minute, time.Second, 0, time.Microsecond),
         var year and (short or int) => WideTime.OfDate(Convert.ToInt32(year, CultureInfo.InvariantCulture), 1, 1),
         _ => base.ReadTime(reader, ordinal),
     };
@@ -262,14 +277,20 @@ internal sealed class MySqlDialect : Dialect
             $"{time.Year:0000}-{time.Month:00}-{time.Day:00} {time.Hour:00}:{time.Minute:00}:{time.Second:00}.{time.Microsecond:000000}");
     }
 
-    /// <remarks>Most SQL modes refuse to compare a time with an invalid date, so the two are compared as texts.</remarks>
-    public override string FormatTime(string time) => $"CONCAT({time}, SUBSTRING('0000-00-00 00:00:00.000000', CHAR_LENGTH({time}) + 1))";
+    /// <remarks>
+    /// Most SQL modes refuse to compare a time with an invalid date, so the two are compared as texts.
+    /// </remarks>
+    public override string FormatTime(string time) =>
+        $"CONCAT({time}, SUBSTRING('0000-00-00 00:00:00.000000', CHAR_LENGTH({time}) + 1))";
 
     /// <remarks>A date that the calendar lacks counts as none.</remarks>
     public override string HasNoTime(Column column) =>
         $"TO_DAYS({TimeIn(column)}) IS NULL OR DAY({TimeIn(column)}) > DAY(LAST_DAY({TimeIn(column)}))";
 
-    /// <remarks>If the columns mix DATETIME and TIMESTAMP, they are compared in the server's local time, which a DATETIME usually holds.</remarks>
+    /// <remarks>
+    /// If the columns mix DATETIME and TIMESTAMP, they are compared in the server's local time, which a DATETIME
+    /// usually holds.
+    /// </remarks>
     public override IReadOnlyList<Column> Align(IReadOnlyList<Column> times)
     {
         if (times.All(column => IsTimestampType(column.Type)))
@@ -291,9 +312,9 @@ internal sealed class MySqlDialect : Dialect
     }
 
     /// <remarks>
-    /// The time is truncated to whole seconds. Otherwise a row written later in the same second would have the timestamp of rows already read, and be
-    /// missed. The default is the server's local time, which most DATETIME columns hold. A time ahead of the column would make each query read the
-    /// second that is still being written.
+    /// The time is truncated to whole seconds. Otherwise a row written later in the same second would have the
+    /// timestamp of rows already read, and be missed. The default is the server's local time, which most DATETIME
+    /// columns hold. A time ahead of the column would make each query read the second that is still being written.
     /// </remarks>
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
@@ -303,30 +324,34 @@ internal sealed class MySqlDialect : Dialect
             return now;
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
+        return string.Create(
+            CultureInfo.InvariantCulture, $"({now} - INTERVAL {(long)delay.TotalMicroseconds} MICROSECOND)");
     }
 
-    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) => (schema.Name, schema.Type) switch
-    {
-        (LogicalTypes.Decimal, _) => string.Create(CultureInfo.InvariantCulture, $"DECIMAL(65,{Math.Min(LogicalTypes.ScaleOf(schema), 38)})"),
-        (LogicalTypes.Date, _) => "DATE",
-        (LogicalTypes.Time, _) => hasMicroseconds ? "TIME(6)" : "TIME(3)",
-        (LogicalTypes.Timestamp, _) => hasMicroseconds ? "DATETIME(6)" : "DATETIME(3)",
-        (_, SchemaType.Int8) => "TINYINT",
-        (_, SchemaType.Int16) => "SMALLINT",
-        (_, SchemaType.Int32) => "INT",
-        (_, SchemaType.Int64) => "BIGINT",
-        (_, SchemaType.Float32) => "FLOAT",
-        (_, SchemaType.Float64) => "DOUBLE",
-        (_, SchemaType.Boolean) => "TINYINT",
+    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) =>
+        (schema.Name, schema.Type) switch
+        {
+            (LogicalTypes.Decimal, _) => string.Create(
+                CultureInfo.InvariantCulture, $"DECIMAL(65,{Math.Min(LogicalTypes.ScaleOf(schema), 38)})"),
+            (LogicalTypes.Date, _) => "DATE",
+            (LogicalTypes.Time, _) => hasMicroseconds ? "TIME(6)" : "TIME(3)",
+            (LogicalTypes.Timestamp, _) => hasMicroseconds ? "DATETIME(6)" : "DATETIME(3)",
+            (_, SchemaType.Int8) => "TINYINT",
+            (_, SchemaType.Int16) => "SMALLINT",
+            (_, SchemaType.Int32) => "INT",
+            (_, SchemaType.Int64) => "BIGINT",
+            (_, SchemaType.Float32) => "FLOAT",
+            (_, SchemaType.Float64) => "DOUBLE",
+            (_, SchemaType.Boolean) => "TINYINT",
 
-        // Key columns need a maximum length to be indexed.
-        (_, SchemaType.String) => isKey ? "VARCHAR(255)" : "LONGTEXT",
-        (_, SchemaType.Bytes) => isKey ? "VARBINARY(255)" : "LONGBLOB",
-        _ => null,
-    };
+            // Key columns need a maximum length to be indexed.
+            (_, SchemaType.String) => isKey ? "VARCHAR(255)" : "LONGTEXT",
+            (_, SchemaType.Bytes) => isKey ? "VARBINARY(255)" : "LONGBLOB",
+            _ => null,
+        };
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         // The clause needs at least one assignment.
         var updatedColumns = others.Count > 0 ? others : keys;
@@ -350,7 +375,8 @@ internal sealed class MySqlDialect : Dialect
     public override bool IsDataError(DbException error) => MySqlErrors.IsDataError(error);
 
     /// <remarks>MyISAM, Aria and MEMORY have none. A view has no engine, and counts as a table that has them.</remarks>
-    public override async Task<bool> HasTransactionsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    public override async Task<bool> HasTransactionsAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation)
     {
         await using var command = CommandAbout(table, connection, """
             SELECT 1 FROM information_schema.TABLES JOIN information_schema.ENGINES USING (ENGINE)
@@ -359,7 +385,8 @@ internal sealed class MySqlDialect : Dialect
         return await command.ExecuteScalarAsync(cancellation) is null;
     }
 
-    public override bool IsMissingTable(DbException error) => error is MySqlException { ErrorCode: MySqlErrorCode.NoSuchTable };
+    public override bool IsMissingTable(DbException error) =>
+        error is MySqlException { ErrorCode: MySqlErrorCode.NoSuchTable };
 
     private static string GetClockSql(string columnType, TimeZoneInfo? zone, bool isEarly)
     {

@@ -5,7 +5,9 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>Classifies the error numbers of MySQL and MariaDB.</summary>
 internal static class MySqlErrors
 {
-    /// <summary>MariaDB's error for a counter that is used up. It has the SQLSTATE of a value that is out of range.</summary>
+    /// <summary>
+    /// MariaDB's error for a counter that is used up. It has the SQLSTATE of a value that is out of range.
+    /// </summary>
     private const int CounterOutOfRange = 167;
 
     private static readonly HashSet<int> TemporaryErrors =
@@ -27,7 +29,8 @@ internal static class MySqlErrors
         1059, 1060, 1110, 1166,
     ];
 
-    public static bool IsTemporary(Exception error) => error is MySqlException failure && TemporaryErrors.Contains(failure.Number);
+    public static bool IsTemporary(Exception error) =>
+        error is MySqlException failure && TemporaryErrors.Contains(failure.Number);
 
     public static bool IsDataError(Exception error) =>
         error is MySqlException { Number: not CounterOutOfRange } failure

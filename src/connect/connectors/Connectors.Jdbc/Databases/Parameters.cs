@@ -2,7 +2,10 @@ using System.Data.Common;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Adds parameters to a command. Some providers bind them by position, so each is used once, in the order of the statement's text.</summary>
+/// <summary>
+/// Adds parameters to a command. Some providers bind them by position, so each is used once, in the order of the
+/// statement's text.
+/// </summary>
 internal readonly struct Parameters(Dialect dialect, DbCommand command)
 {
     /// <returns>The parameter as the statement's text has it.</returns>

@@ -32,8 +32,8 @@ internal sealed class PostgreSqlDialect : Dialect
         """;
 
     /// <remarks>
-    /// Includes the table's file number (relfilenode), which also changes with TRUNCATE. A partitioned table has no file, so the file numbers of its
-    /// sequences are included too: they change when a sequence restarts.
+    /// Includes the table's file number (relfilenode), which also changes with TRUNCATE. A partitioned table has no
+    /// file, so the file numbers of its sequences are included too: they change when a sequence restarts.
     /// </remarks>
     protected override string IncarnationSql =>
         """
@@ -83,7 +83,9 @@ internal sealed class PostgreSqlDialect : Dialect
                     break;
                 case "ssl" when !url.Properties.ContainsKey("sslmode"):
                     // As in PostgreSQL's Java driver, ssl=true also verifies the certificate.
-                    connection.SslMode = value.Equals("false", StringComparison.OrdinalIgnoreCase) ? SslMode.Disable : SslMode.VerifyFull;
+                    connection.SslMode = value.Equals("false", StringComparison.OrdinalIgnoreCase)
+                        ? SslMode.Disable
+                        : SslMode.VerifyFull;
                     break;
                 case "ssl":
                     break;
@@ -153,7 +155,8 @@ internal sealed class PostgreSqlDialect : Dialect
         return $"{Name} at {server}/{npgsql.Database}";
     }
 
-    public override string? SetIsolation(string level) => $"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {level}";
+    public override string? SetIsolation(string level) =>
+        $"SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL {level}";
 
     public override ColumnType Classify(TypeName type) => type.Name switch
     {
@@ -173,16 +176,21 @@ internal sealed class PostgreSqlDialect : Dialect
     };
 
     /// <summary>
-    /// Requests string and decimal columns in the server's text format. This covers types that Connect lacks (json, uuid, arrays, intervals) and
-    /// numbers too long for .NET's decimal.
+    /// Requests string and decimal columns in the server's text format. This covers types that Connect lacks (json,
+    /// uuid, arrays, intervals) and numbers too long for .NET's decimal.
     /// </summary>
     public override void Expect(DbCommand command, IReadOnlyList<Column> columns) =>
         ((NpgsqlCommand)command).UnknownResultTypeList =
-            [.. columns.Select(column => Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.String or ColumnKind.Decimal)];
+            [
+                .. columns.Select(
+                    column => Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.String or ColumnKind.Decimal),
+            ];
 
     public override string ReadNumber(DbDataReader reader, int ordinal) => reader.GetString(ordinal);
 
-    /// <remarks>Reads the raw count of days or microseconds, because the driver's types cover only the years 1 to 9999.</remarks>
+    /// <remarks>
+    /// Reads the raw count of days or microseconds, because the driver's types cover only the years 1 to 9999.
+    /// </remarks>
     public override WideTime? ReadTime(DbDataReader reader, int ordinal)
     {
         if (reader.GetFieldType(ordinal) == typeof(DateOnly))
@@ -199,9 +207,10 @@ internal sealed class PostgreSqlDialect : Dialect
     }
 
     /// <remarks>
-    /// The time is truncated to whole seconds, because a column may store only seconds: a row written later in the same second would have the
-    /// timestamp of rows already read, and be missed. A column without a time zone may hold the server's local time or UTC. Without
-    /// <c>db.timezone</c> the later of the two clocks is used, because the earlier could hold rows back for hours. With a delay, UTC is used.
+    /// The time is truncated to whole seconds, because a column may store only seconds: a row written later in the same
+    /// second would have the timestamp of rows already read, and be missed. A column without a time zone may hold the
+    /// server's local time or UTC. Without <c>db.timezone</c> the later of the two clocks is used, because the earlier
+    /// could hold rows back for hours. With a delay, UTC is used.
     /// </remarks>
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
@@ -209,41 +218,48 @@ internal sealed class PostgreSqlDialect : Dialect
         if (!HasTimeZone(columnType))
         {
             var offset = zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero;
-            now = string.Create(CultureInfo.InvariantCulture, $"(CURRENT_TIMESTAMP AT TIME ZONE 'UTC' + INTERVAL '{(int)offset.TotalMinutes} minutes')");
+            now = string.Create(
+                CultureInfo.InvariantCulture,
+                $"(CURRENT_TIMESTAMP AT TIME ZONE 'UTC' + INTERVAL '{(int)offset.TotalMinutes} minutes')");
             if (zone is null && !isEarly)
             {
                 now = $"GREATEST(LOCALTIMESTAMP, {now})";
             }
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"date_trunc('second', {now} - INTERVAL '{(long)delay.TotalMilliseconds} milliseconds')");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"date_trunc('second', {now} - INTERVAL '{(long)delay.TotalMilliseconds} milliseconds')");
     }
 
     public override void SetTime(DbParameter parameter, WideTime time, string columnType)
     {
         var npgsql = (NpgsqlParameter)parameter;
         npgsql.NpgsqlDbType = HasTimeZone(columnType) ? NpgsqlDbType.TimestampTz : NpgsqlDbType.Timestamp;
-        npgsql.Value = long.CreateSaturating(new WideTime(time.Ticks - Epoch.Ticks).Count(TimeSpan.TicksPerMicrosecond));
+        npgsql.Value = long.CreateSaturating(
+            new WideTime(time.Ticks - Epoch.Ticks).Count(TimeSpan.TicksPerMicrosecond));
     }
 
-    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) => (schema.Name, schema.Type) switch
-    {
-        (LogicalTypes.Decimal, _) => "DECIMAL",
-        (LogicalTypes.Date, _) => "DATE",
-        (LogicalTypes.Time, _) => "TIME",
-        (LogicalTypes.Timestamp, _) => "TIMESTAMP",
-        (_, SchemaType.Int8 or SchemaType.Int16) => "SMALLINT",
-        (_, SchemaType.Int32) => "INT",
-        (_, SchemaType.Int64) => "BIGINT",
-        (_, SchemaType.Float32) => "REAL",
-        (_, SchemaType.Float64) => "DOUBLE PRECISION",
-        (_, SchemaType.Boolean) => "BOOLEAN",
-        (_, SchemaType.String) => "TEXT",
-        (_, SchemaType.Bytes) => "BYTEA",
-        _ => null,
-    };
+    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) =>
+        (schema.Name, schema.Type) switch
+        {
+            (LogicalTypes.Decimal, _) => "DECIMAL",
+            (LogicalTypes.Date, _) => "DATE",
+            (LogicalTypes.Time, _) => "TIME",
+            (LogicalTypes.Timestamp, _) => "TIMESTAMP",
+            (_, SchemaType.Int8 or SchemaType.Int16) => "SMALLINT",
+            (_, SchemaType.Int32) => "INT",
+            (_, SchemaType.Int64) => "BIGINT",
+            (_, SchemaType.Float32) => "REAL",
+            (_, SchemaType.Float64) => "DOUBLE PRECISION",
+            (_, SchemaType.Boolean) => "BOOLEAN",
+            (_, SchemaType.String) => "TEXT",
+            (_, SchemaType.Bytes) => "BYTEA",
+            _ => null,
+        };
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var assignments = string.Join(", ", others.Select(column => $"{column} = EXCLUDED.{column}"));
         var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {assignments}";
@@ -263,7 +279,8 @@ internal sealed class PostgreSqlDialect : Dialect
         if (offset is { } utcOffset)
         {
             var sign = utcOffset < TimeSpan.Zero ? '-' : '+';
-            timeOfDay = string.Create(CultureInfo.InvariantCulture, $" {time.Folded:HH:mm:ss.ffffff}{sign}{utcOffset:hh\\:mm}");
+            timeOfDay = string.Create(
+                CultureInfo.InvariantCulture, $" {time.Folded:HH:mm:ss.ffffff}{sign}{utcOffset:hh\\:mm}");
         }
 
         var (year, era) = time.Year < 1 ? (1 - time.Year, " BC") : (time.Year, "");
@@ -271,7 +288,8 @@ internal sealed class PostgreSqlDialect : Dialect
     }
 
     /// <summary>
-    /// Sends most values as untyped strings, which the server parses as the column's type: uuid, jsonb, enums, numbers of any length.
+    /// Sends most values as untyped strings, which the server parses as the column's type: uuid, jsonb, enums, numbers
+    /// of any length.
     /// </summary>
     public override void SetValue(DbParameter parameter, Schema schema, object? value)
     {
@@ -283,7 +301,8 @@ internal sealed class PostgreSqlDialect : Dialect
             bool flag => (NpgsqlDbType.Unknown, flag ? "true" : "false"),
 
             // A column without a time zone stores the local time and ignores the offset.
-            DateTimeOffset moment => (NpgsqlDbType.Unknown, moment.ToString("yyyy-MM-dd HH:mm:ss.ffffffzzz", CultureInfo.InvariantCulture)),
+            DateTimeOffset moment =>
+                (NpgsqlDbType.Unknown, moment.ToString("yyyy-MM-dd HH:mm:ss.ffffffzzz", CultureInfo.InvariantCulture)),
             DateOnly date => (NpgsqlDbType.Unknown, date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)),
             TimeOnly time => (NpgsqlDbType.Unknown, time.ToString("HH:mm:ss.ffffff", CultureInfo.InvariantCulture)),
             float number => (NpgsqlDbType.Real, number),
@@ -293,7 +312,11 @@ internal sealed class PostgreSqlDialect : Dialect
     }
 
     public override bool IsTransient(Exception error) =>
-        error is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.QueryCanceled }
+        error is PostgresException
+        {
+            SqlState: PostgresErrorCodes.ReadOnlySqlTransaction
+            or PostgresErrorCodes.QueryCanceled
+        }
         || base.IsTransient(error);
 
     public override bool IsDataError(DbException error) => error is PostgresException failure && failure.SqlState switch
@@ -303,14 +326,17 @@ internal sealed class PostgreSqlDialect : Dialect
         PostgresErrorCodes.CheckViolation => failure.Routine != "ExecFindPartition",
 
         // Of the server's limits, only the size of an index entry depends on the row.
-        PostgresErrorCodes.ProgramLimitExceeded => failure.Routine is "_bt_check_third_page" or "index_form_tuple" or "index_form_tuple_context",
-        PostgresErrorCodes.DatatypeMismatch or PostgresErrorCodes.DuplicateColumn or PostgresErrorCodes.WithCheckOptionViolation => true,
+        PostgresErrorCodes.ProgramLimitExceeded =>
+            failure.Routine is "_bt_check_third_page" or "index_form_tuple" or "index_form_tuple_context",
+        PostgresErrorCodes.DatatypeMismatch or PostgresErrorCodes.DuplicateColumn
+            or PostgresErrorCodes.WithCheckOptionViolation => true,
 
         // Class 22 is a data exception, and class 23 a constraint violation.
         var state => state is ['2', '2' or '3', ..],
     };
 
-    public override bool IsMissingTable(DbException error) => error is PostgresException { SqlState: PostgresErrorCodes.UndefinedTable };
+    public override bool IsMissingTable(DbException error) =>
+        error is PostgresException { SqlState: PostgresErrorCodes.UndefinedTable };
 
     private static SslMode ParseSslMode(string value)
     {

@@ -4,7 +4,9 @@ internal static class Reasons
 {
     private const int MaxValueLength = 100;
 
-    /// <summary>The exception's message, followed by those of its inner exceptions, where some drivers put the real cause.</summary>
+    /// <summary>
+    /// The exception's message, followed by those of its inner exceptions, where some drivers put the real cause.
+    /// </summary>
     public static string Describe(Exception error)
     {
         var inner = error.InnerException;

@@ -33,8 +33,9 @@ internal sealed class SqlServerDialect : Dialect
     protected override string IncarnationSql => "SELECT OBJECT_ID(@whole)";
 
     /// <remarks>
-    /// CLR types, including the spatial ones, have no system type. Their columns are reported as nullable, because a topic whose schema began without
-    /// these columns accepts only optional new fields. OBJECT_ID also finds a table of another database,
+    /// CLR types, including the spatial ones, have no system type. Their columns are reported as nullable, because a
+    /// topic whose schema began without these columns accepts only optional new fields. OBJECT_ID also finds a table of
+    /// another database,
     /// whose id means some other table in this catalog.
     /// </remarks>
     protected override string ColumnsSql =>
@@ -76,7 +77,8 @@ internal sealed class SqlServerDialect : Dialect
                 case "encrypt":
                     if (!SqlConnectionEncryptOption.TryParse(value, out var encrypt))
                     {
-                        throw new ConfigException($"'{property}' in the connection URL may be true, false or strict, and not '{value}'.");
+                        throw new ConfigException(
+                            $"'{property}' in the connection URL may be true, false or strict, and not '{value}'.");
                     }
 
                     connection.Encrypt = encrypt;
@@ -95,7 +97,9 @@ internal sealed class SqlServerDialect : Dialect
                     break;
                 case "applicationintent":
                     var isReadOnly = value.Equals("ReadOnly", StringComparison.OrdinalIgnoreCase);
-                    connection.ApplicationIntent = isReadOnly ? ApplicationIntent.ReadOnly : ApplicationIntent.ReadWrite;
+                    connection.ApplicationIntent = isReadOnly
+                        ? ApplicationIntent.ReadOnly
+                        : ApplicationIntent.ReadWrite;
                     break;
                 case "multisubnetfailover":
                     connection.MultiSubnetFailover = value.Equals("true", StringComparison.OrdinalIgnoreCase);
@@ -134,7 +138,9 @@ internal sealed class SqlServerDialect : Dialect
         return $"{Name} at {builder.DataSource}/{builder.InitialCatalog}";
     }
 
-    /// <remarks>A server may turn the counts of rows off for all sessions, and the table of offsets relies on them.</remarks>
+    /// <remarks>
+    /// A server may turn the counts of rows off for all sessions, and the table of offsets relies on them.
+    /// </remarks>
     public override string? BeforeWriting(JdbcUrl? url) => "SET NOCOUNT OFF";
 
     public override string? SetIsolation(string level) => $"SET TRANSACTION ISOLATION LEVEL {level}";
@@ -147,7 +153,9 @@ internal sealed class SqlServerDialect : Dialect
         _ => AssemblyType,
     };
 
-    /// <remarks>Converts CLR types on the server, because the driver would need their assemblies to read them.</remarks>
+    /// <remarks>
+    /// Converts CLR types on the server, because the driver would need their assemblies to read them.
+    /// </remarks>
     public override string Select(Column column) => column.Type switch
     {
         "geography" or "geometry" or "hierarchyid" => $"{base.Select(column)}.ToString()",
@@ -198,8 +206,8 @@ internal sealed class SqlServerDialect : Dialect
             delay += TimeSpan.FromSeconds(30);
         }
 
-        // Truncate to whole seconds, because a column may store only seconds: a row written later in the same second would have the timestamp of rows
-        // already read, and be missed. CAST rounds, so subtract 500 ms first.
+        // Truncate to whole seconds, because a column may store only seconds: a row written later in the same second
+        // would have the timestamp of rows already read, and be missed. CAST rounds, so subtract 500 ms first.
         return string.Create(
             CultureInfo.InvariantCulture,
             $"CAST(DATEADD(second, -{(long)delay.TotalSeconds}, DATEADD(millisecond, -{delay.Milliseconds + 500}, {now})) AS {type})");
@@ -219,30 +227,35 @@ internal sealed class SqlServerDialect : Dialect
         parameter.Value = time.Clamped;
     }
 
-    public override string Limit(int rows) => string.Create(CultureInfo.InvariantCulture, $" OFFSET 0 ROWS FETCH NEXT {rows} ROWS ONLY");
+    public override string Limit(int rows) =>
+        string.Create(CultureInfo.InvariantCulture, $" OFFSET 0 ROWS FETCH NEXT {rows} ROWS ONLY");
 
-    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) => (schema.Name, schema.Type) switch
-    {
-        (LogicalTypes.Decimal, _) => string.Create(CultureInfo.InvariantCulture, $"decimal(38,{Math.Min(LogicalTypes.ScaleOf(schema), 38)})"),
-        (LogicalTypes.Date, _) => "date",
-        (LogicalTypes.Time, _) => "time",
-        (LogicalTypes.Timestamp, _) => "datetime2",
+    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) =>
+        (schema.Name, schema.Type) switch
+        {
+            (LogicalTypes.Decimal, _) => string.Create(
+                CultureInfo.InvariantCulture, $"decimal(38,{Math.Min(LogicalTypes.ScaleOf(schema), 38)})"),
+            (LogicalTypes.Date, _) => "date",
+            (LogicalTypes.Time, _) => "time",
+            (LogicalTypes.Timestamp, _) => "datetime2",
 
-        // SQL Server's tinyint is unsigned, so Int8 needs smallint too.
-        (_, SchemaType.Int8 or SchemaType.Int16) => "smallint",
-        (_, SchemaType.Int32) => "int",
-        (_, SchemaType.Int64) => "bigint",
-        (_, SchemaType.Float32) => "real",
-        (_, SchemaType.Float64) => "float",
-        (_, SchemaType.Boolean) => "bit",
+            // SQL Server's tinyint is unsigned, so Int8 needs smallint too.
+            (_, SchemaType.Int8 or SchemaType.Int16) => "smallint",
+            (_, SchemaType.Int32) => "int",
+            (_, SchemaType.Int64) => "bigint",
+            (_, SchemaType.Float32) => "real",
+            (_, SchemaType.Float64) => "float",
+            (_, SchemaType.Boolean) => "bit",
 
-        // An index key is limited to 900 bytes. The usual collations ignore case, so an upsert of "A" would overwrite the row of "a".
-        (_, SchemaType.String) => isKey ? "nvarchar(450) COLLATE Latin1_General_100_BIN2" : "nvarchar(max)",
-        (_, SchemaType.Bytes) => isKey ? "varbinary(900)" : "varbinary(max)",
-        _ => null,
-    };
+            // An index key is limited to 900 bytes. The usual collations ignore case, so an upsert of "A" would
+            // overwrite the row of "a".
+            (_, SchemaType.String) => isKey ? "nvarchar(450) COLLATE Latin1_General_100_BIN2" : "nvarchar(max)",
+            (_, SchemaType.Bytes) => isKey ? "varbinary(900)" : "varbinary(max)",
+            _ => null,
+        };
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var columns = keys.Concat(others).ToList();
         var selectList = string.Join(", ", columns.Zip(values, (column, value) => $"{value} AS {column}"));
@@ -279,7 +292,8 @@ internal sealed class SqlServerDialect : Dialect
 
     public override bool IsDataError(DbException error) => SqlExceptions.IsDataError(error);
 
-    public override bool IsMissingTable(DbException error) => error is SqlException { Number: SqlServerErrors.InvalidObjectName };
+    public override bool IsMissingTable(DbException error) =>
+        error is SqlException { Number: SqlServerErrors.InvalidObjectName };
 
     /// <summary>Formats the server as <c>host\instance,port</c>. The instance and the port are optional.</summary>
     private static string FormatDataSource(JdbcUrl url)

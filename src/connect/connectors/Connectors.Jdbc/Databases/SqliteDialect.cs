@@ -43,7 +43,9 @@ internal sealed class SqliteDialect : Dialect
     /// <remarks>SQLite has only one counter for the schema changes of all tables.</remarks>
     protected override string IncarnationSql => "SELECT schema_version FROM pragma_schema_version";
 
-    /// <remarks>A single INTEGER primary key is the rowid, which SQLite assigns itself, so it counts as auto-increment.</remarks>
+    /// <remarks>
+    /// A single INTEGER primary key is the rowid, which SQLite assigns itself, so it counts as auto-increment.
+    /// </remarks>
     protected override string ColumnsSql =>
         """
         SELECT name, type, "notnull" = 0 AND NOT (pk = 1 AND upper(type) = 'INTEGER'), pk > 0,
@@ -89,17 +91,20 @@ internal sealed class SqliteDialect : Dialect
     public static void DenyOtherFiles(DbConnection connection)
     {
         var handle = ((SqliteConnection)connection).Handle;
-        SqliteException.ThrowExceptionForRC(raw.sqlite3_set_authorizer(handle, (strdelegate_authorizer)Authorize, null), handle);
+        SqliteException.ThrowExceptionForRC(
+            raw.sqlite3_set_authorizer(handle, (strdelegate_authorizer)Authorize, null), handle);
 
         static int Authorize(object state, int action, string name, string argument, string database, string trigger)
         {
-            var setsDirectory = action == raw.SQLITE_PRAGMA && name.EndsWith("_directory", StringComparison.OrdinalIgnoreCase);
+            var setsDirectory = action == raw.SQLITE_PRAGMA
+                && name.EndsWith("_directory", StringComparison.OrdinalIgnoreCase);
             var reachesOtherFiles = action == raw.SQLITE_ATTACH || setsDirectory;
             return reachesOtherFiles ? raw.SQLITE_DENY : raw.SQLITE_OK;
         }
     }
 
-    public override string Describe(DbConnectionStringBuilder connection) => $"{Name} in {((SqliteConnectionStringBuilder)connection).DataSource}";
+    public override string Describe(DbConnectionStringBuilder connection) =>
+        $"{Name} in {((SqliteConnectionStringBuilder)connection).DataSource}";
 
     public override TableName ParseName(string text)
     {
@@ -127,7 +132,8 @@ internal sealed class SqliteDialect : Dialect
         long milliseconds => WideTime.OfMilliseconds(milliseconds),
         string text when WideTime.TryParse(text, out var time, out var offset) => time - (offset ?? TimeSpan.Zero),
         string text =>
-            (WideTime)DateTime.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal | DateTimeStyles.AssumeUniversal),
+            (WideTime)DateTime.Parse(
+                text, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal | DateTimeStyles.AssumeUniversal),
         _ => base.ReadTime(reader, ordinal),
     };
 
@@ -159,18 +165,21 @@ internal sealed class SqliteDialect : Dialect
         parameter.Value = (time + halfMillisecond).ToString(ClockFormat);
     }
 
-    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) => (schema.Name, schema.Type) switch
-    {
-        // Decimals are stored as text, because SQLite's numbers keep only 15 digits.
-        (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => "TEXT",
-        (_, SchemaType.Boolean or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64) => "INTEGER",
-        (_, SchemaType.Float32 or SchemaType.Float64) => "REAL",
-        (_, SchemaType.String) => "TEXT",
-        (_, SchemaType.Bytes) => "BLOB",
-        _ => null,
-    };
+    public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) =>
+        (schema.Name, schema.Type) switch
+        {
+            // Decimals are stored as text, because SQLite's numbers keep only 15 digits.
+            (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) => "TEXT",
+            (_, SchemaType.Boolean or SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 or SchemaType.Int64) =>
+                "INTEGER",
+            (_, SchemaType.Float32 or SchemaType.Float64) => "REAL",
+            (_, SchemaType.String) => "TEXT",
+            (_, SchemaType.Bytes) => "BLOB",
+            _ => null,
+        };
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var assignments = string.Join(", ", others.Select(column => $"{column} = excluded.{column}"));
         var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {assignments}";
@@ -179,7 +188,8 @@ internal sealed class SqliteDialect : Dialect
 
     public override bool Holds(double notFinite) => !double.IsNaN(notFinite);
 
-    public override string? WriteTime(WideTime time, TimeSpan? offset) => time.ToString(offset is null ? "" : ClockFormat);
+    public override string? WriteTime(WideTime time, TimeSpan? offset) =>
+        time.ToString(offset is null ? "" : ClockFormat);
 
     public override void SetValue(DbParameter parameter, Schema schema, object? value)
     {
@@ -201,11 +211,17 @@ internal sealed class SqliteDialect : Dialect
     }
 
     public override bool IsTransient(Exception error) =>
-        error is SqliteException { SqliteErrorCode: Busy or Locked or ReadOnly or IoError or Full or CannotOpen } || base.IsTransient(error);
+        error is SqliteException { SqliteErrorCode: Busy or Locked or ReadOnly or IoError or Full or CannotOpen }
+        || base.IsTransient(error);
 
     public override bool IsDataError(DbException error) =>
-        error is SqliteException { SqliteErrorCode: TooBig or Constraint or Mismatch, SqliteExtendedErrorCode: not RaisedByTrigger };
+        error is SqliteException
+        {
+            SqliteErrorCode: TooBig or Constraint
+            or Mismatch, SqliteExtendedErrorCode: not RaisedByTrigger
+        };
 
     public override bool IsMissingTable(DbException error) =>
-        error is SqliteException { SqliteErrorCode: Error } && error.Message.Contains("no such table", StringComparison.Ordinal);
+        error is SqliteException { SqliteErrorCode: Error }
+        && error.Message.Contains("no such table", StringComparison.Ordinal);
 }

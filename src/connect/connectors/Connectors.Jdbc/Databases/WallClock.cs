@@ -20,7 +20,8 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
             return new WallClock(Zone: null);
         }
 
-        var zone = FindZone(name.Trim()) ?? throw new ConfigException(Database.Zone, name, "Invalid time zone identifier");
+        var zone = FindZone(name.Trim())
+            ?? throw new ConfigException(Database.Zone, name, "Invalid time zone identifier");
         return new WallClock(zone);
     }
 
@@ -31,8 +32,11 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
     {
         var localTime = DateTime.SpecifyKind(time.Folded, DateTimeKind.Unspecified);
 
-        // The hour that clocks skip in spring is not a valid local time, but a database may hold it. Treat it as standard time.
-        var offset = EffectiveZone.IsInvalidTime(localTime) ? EffectiveZone.BaseUtcOffset : EffectiveZone.GetUtcOffset(localTime);
+        // The hour that clocks skip in spring is not a valid local time, but a database may hold it. Treat it as
+        // standard time.
+        var offset = EffectiveZone.IsInvalidTime(localTime)
+            ? EffectiveZone.BaseUtcOffset
+            : EffectiveZone.GetUtcOffset(localTime);
         return time - offset;
     }
 
@@ -42,7 +46,8 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
 
     private static TimeZoneInfo? FindZone(string name)
     {
-        var hasPrefix = name.StartsWith("GMT", StringComparison.Ordinal) || name.StartsWith("UTC", StringComparison.Ordinal);
+        var hasPrefix = name.StartsWith("GMT", StringComparison.Ordinal)
+            || name.StartsWith("UTC", StringComparison.Ordinal);
         var offset = hasPrefix ? name["UTC".Length..] : name;
         if (offset is "" or "Z" or "z")
         {
@@ -50,7 +55,8 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
         }
 
         if (offset[0] is '+' or '-'
-            && TimeSpan.TryParseExact(offset[1..], [@"hh\:mm", "hhmm", "hh", "%h"], CultureInfo.InvariantCulture, out var distance)
+            && TimeSpan.TryParseExact(
+                offset[1..], [@"hh\:mm", "hhmm", "hh", "%h"], CultureInfo.InvariantCulture, out var distance)
             && distance <= MaxUtcOffset)
         {
             var utcOffset = offset[0] == '-' ? -distance : distance;

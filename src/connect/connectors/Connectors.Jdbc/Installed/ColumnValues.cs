@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Converts values to the few types that <see cref="DatabaseDialect.SetValue"/> gets, so that no dialect depends on how its database parses texts.
+/// Converts values to the few types that <see cref="DatabaseDialect.SetValue"/> gets, so that no dialect depends on how
+/// its database parses texts.
 /// </summary>
 internal static partial class ColumnValues
 {
@@ -122,7 +123,8 @@ internal static partial class ColumnValues
         {
             DateTimeOffset moment => ((WideTime)moment.DateTime, moment.Offset),
             DateOnly date => (date.ToDateTime(TimeOnly.MinValue), TimeSpan.Zero),
-            string text when WideTime.TryParse(text, out var parsed, out var distance) => (parsed, distance ?? TimeSpan.Zero),
+            string text when WideTime.TryParse(text, out var parsed, out var distance) =>
+                (parsed, distance ?? TimeSpan.Zero),
             _ => throw new DataException("It is no date or time in the form of ISO 8601."),
         };
         return kind switch
@@ -134,6 +136,7 @@ internal static partial class ColumnValues
         };
     }
 
-    [GeneratedRegex(@"^(?<hour>[0-9]{1,3})(?<rest>:[0-5][0-9](:[0-5][0-9](\.[0-9]{1,7})?)?)\z", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(
+        @"^(?<hour>[0-9]{1,3})(?<rest>:[0-5][0-9](:[0-5][0-9](\.[0-9]{1,7})?)?)\z", RegexOptions.ExplicitCapture)]
     private static partial Regex TimeOfDay();
 }

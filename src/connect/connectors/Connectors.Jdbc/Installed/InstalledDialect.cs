@@ -6,7 +6,9 @@ using DataException = Milena.Connect.Api.DataException;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>The dialect of a database from an installed package: its description, completed by its provider and by standard SQL.</summary>
+/// <summary>
+/// The dialect of a database from an installed package: its description, completed by its provider and by standard SQL.
+/// </summary>
 internal sealed partial class InstalledDialect(DatabaseDialect description) : Dialect
 {
     /// <summary>The offsets of all time zones are multiples of this.</summary>
@@ -34,9 +36,11 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     /// <remarks>Standard SQL has no <c>NULL</c> in the definition of a column.</remarks>
     public override string NullableColumn => "";
 
-    public override string? VariableDecimalColumn => ColumnFor(LogicalTypes.DecimalSchema(ColumnType.ScaleWithoutLimit), false, false);
+    public override string? VariableDecimalColumn =>
+        ColumnFor(LogicalTypes.DecimalSchema(ColumnType.ScaleWithoutLimit), false, false);
 
-    protected override (char Open, char Close) Quotes { get; } = description.Quotes ?? ProviderSchema.GetQuotes(description.Factory);
+    protected override (char Open, char Close) Quotes { get; } = description.Quotes
+        ?? ProviderSchema.GetQuotes(description.Factory);
 
     protected override string TablesSql => description.TablesSql ?? "";
 
@@ -96,7 +100,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
             connection.TryGetValue(key, out var value) ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
     }
 
-    public override async Task OpenAsync(DbConnection connection, string connectionString, CancellationToken cancellation)
+    public override async Task OpenAsync(
+        DbConnection connection, string connectionString, CancellationToken cancellation)
     {
         await base.OpenAsync(connection, connectionString, cancellation);
         foreach (var statement in description.SessionSql)
@@ -114,7 +119,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     }
 
     public override string? SetIsolation(string level) =>
-        throw new ConfigException($"{SourceConfig.Isolation} cannot be set for {Name}: the source reads with the provider's default.");
+        throw new ConfigException(
+            $"{SourceConfig.Isolation} cannot be set for {Name}: the source reads with the provider's default.");
 
     public override string Marker(int index) => _marker == '?' ? "?" : $"{_marker}{ParameterName(index)}";
 
@@ -127,10 +133,12 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
             return table;
         }
 
-        return new TableName(table.Catalog?.ToUpperInvariant(), table.Schema?.ToUpperInvariant(), table.Name.ToUpperInvariant());
+        return new TableName(
+            table.Catalog?.ToUpperInvariant(), table.Schema?.ToUpperInvariant(), table.Name.ToUpperInvariant());
     }
 
-    public override Task<IReadOnlyList<TableEntry>> ListTablesAsync(DbConnection connection, CancellationToken cancellation)
+    public override Task<IReadOnlyList<TableEntry>> ListTablesAsync(
+        DbConnection connection, CancellationToken cancellation)
     {
         if (description.TablesSql is not null)
         {
@@ -140,7 +148,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         return Task.FromResult(ProviderSchema.ListTables(connection, Name));
     }
 
-    public override async Task<IReadOnlyList<Column>> ListColumnsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    public override async Task<IReadOnlyList<Column>> ListColumnsAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation)
     {
         if (description.ColumnsSql is not null)
         {
@@ -149,7 +158,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
         try
         {
-            return await ProviderSchema.ListColumnsAsync(connection, Quote(table), isTable: true, description, cancellation);
+            return await ProviderSchema.ListColumnsAsync(
+                connection, Quote(table), isTable: true, description, cancellation);
         }
         catch (DbException e) when (!IsTransient(e))
         {
@@ -162,10 +172,13 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         }
     }
 
-    public override Task<IReadOnlyList<Column>> DescribeQueryAsync(DbConnection connection, string query, CancellationToken cancellation) =>
-        ProviderSchema.ListColumnsAsync(connection, $"(\n{query}\n) milena_query", isTable: false, description, cancellation);
+    public override Task<IReadOnlyList<Column>> DescribeQueryAsync(
+        DbConnection connection, string query, CancellationToken cancellation) =>
+        ProviderSchema.ListColumnsAsync(
+            connection, $"(\n{query}\n) milena_query", isTable: false, description, cancellation);
 
-    public override async Task<string> FindIncarnationAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    public override async Task<string> FindIncarnationAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation)
     {
         if (description.TableIdSql is null)
         {
@@ -180,7 +193,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     public override string Select(Column column) => description.Select(Quote(column.Name), TypeName.Parse(column.Type));
 
-    public override void Expect(DbCommand command, IReadOnlyList<Column> columns) => description.PrepareReading(command);
+    public override void Expect(DbCommand command, IReadOnlyList<Column> columns) =>
+        description.PrepareReading(command);
 
     public override object ReadValue(DbDataReader reader, int ordinal)
     {
@@ -230,12 +244,18 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     {
         TimeOnly time => time.ToTimeSpan(),
         DateTime time => time.TimeOfDay,
-        string text => ColumnValues.FindTimeOfDay(text) ?? throw new DataException($"{Reasons.FormatValue(text)} is no time of day."),
+        string text => ColumnValues.FindTimeOfDay(text)
+            ?? throw new DataException($"{Reasons.FormatValue(text)} is no time of day."),
         var value => (TimeSpan)value,
     };
 
     public override async Task<WideTime?> ReadNowAsync(
-        DbConnection connection, string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly, CancellationToken cancellation)
+        DbConnection connection,
+        string columnType,
+        TimeSpan delay,
+        TimeZoneInfo? zone,
+        bool isEarly,
+        CancellationToken cancellation)
     {
         await using var command = connection.CreateCommand();
         command.CommandText = description.ClockSql;
@@ -247,7 +267,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
         var serverTime = ReadTime(reader, 0)!.Value.Clamped;
 
-        // The worker's clock only tells the database's time zone. Minutes and seconds are the database's, whose clock writes the rows.
+        // The worker's clock only tells the database's time zone. Minutes and seconds are the database's, whose clock
+        // writes the rows.
         var serverOffset = Math.Round((serverTime - DateTime.UtcNow) / ZoneStep) * ZoneStep;
         var utc = serverTime - serverOffset;
         var now = serverTime;
@@ -264,7 +285,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
             now = utc;
         }
 
-        // Whole seconds, because a column may store only those: a later row of the same second would have the time of rows that were read.
+        // Whole seconds, because a column may store only those: a later row of the same second would have the time of
+        // rows that were read.
         now -= delay;
         return (WideTime)now.AddTicks(-(now.Ticks % TimeSpan.TicksPerSecond));
     }
@@ -284,13 +306,17 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds)
     {
         var type = StandardTypes.GetColumnType(schema);
-        return description.ColumnFor(type, isKey) ?? StandardTypes.ColumnFor(type, isKey, _typeNames ?? new HashSet<string>());
+        return description.ColumnFor(type, isKey)
+            ?? StandardTypes.ColumnFor(type, isKey, _typeNames ?? new HashSet<string>());
     }
 
-    public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
+    public override string Upsert(
+        string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
         description.Upsert(table, keys, others, values);
 
-    /// <remarks><see cref="DatabaseDialect.SetValue"/> rejects the numbers and years that the database cannot store.</remarks>
+    /// <remarks>
+    /// <see cref="DatabaseDialect.SetValue"/> rejects the numbers and years that the database cannot store.
+    /// </remarks>
     public override bool Holds(double notFinite) => true;
 
     public override string? WriteTime(WideTime time, TimeSpan? offset)
@@ -304,7 +330,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         return string.Create(CultureInfo.InvariantCulture, $"{time}{sign}{utcOffset:hh\\:mm}");
     }
 
-    public override void SetValue(DbParameter parameter, Schema schema, object? value, TypeName name, ColumnType column) =>
+    public override void SetValue(
+        DbParameter parameter, Schema schema, object? value, TypeName name, ColumnType column) =>
         description.SetValue(parameter, ColumnValues.ConvertForColumn(column, value), name, column.Kind);
 
     public override bool IsTransient(Exception error) =>
@@ -334,7 +361,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         return isFolded ? name.ToUpperInvariant() : name;
     }
 
-    private async Task<bool> IsTableListedAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    private async Task<bool> IsTableListedAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation)
     {
         var tables = await ListTablesAsync(connection, cancellation);
         return tables

@@ -4,7 +4,9 @@ using System.Globalization;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Reads an ADO.NET provider's metadata about itself and its database. A provider may omit any of it.</summary>
+/// <summary>
+/// Reads an ADO.NET provider's metadata about itself and its database. A provider may omit any of it.
+/// </summary>
 internal static class ProviderSchema
 {
     public static (char Open, char Close) GetQuotes(DbProviderFactory factory)
@@ -13,7 +15,9 @@ internal static class ProviderSchema
         return builder is { QuotePrefix: [var open], QuoteSuffix: [var close] } ? (open, close) : ('"', '"');
     }
 
-    /// <remarks>The format <c>{0}</c> means that the marker is a part of the name. Such providers take <c>@</c>.</remarks>
+    /// <remarks>
+    /// The format <c>{0}</c> means that the marker is a part of the name. Such providers take <c>@</c>.
+    /// </remarks>
     public static char GetParameterMarker(DbConnection connection)
     {
         if (ReadCollection(connection, DbMetaDataCollectionNames.DataSourceInformation) is not [var row])
@@ -32,11 +36,15 @@ internal static class ProviderSchema
         return names.ToHashSet(StringComparer.OrdinalIgnoreCase);
     }
 
-    /// <summary>The tables of the connection's database. The names of the collection's columns are those of SQL's standard, or of ODBC.</summary>
+    /// <summary>
+    /// The tables of the connection's database. The names of the collection's columns are those of SQL's standard, or
+    /// of ODBC.
+    /// </summary>
     public static IReadOnlyList<TableEntry> ListTables(DbConnection connection, string dialect)
     {
         var rows = ReadCollection(connection, "Tables")
-            ?? throw new ConnectException($"The provider of {dialect} does not list tables. Its dialect needs {nameof(DatabaseDialect.TablesSql)}.");
+            ?? throw new ConnectException(
+                $"The provider of {dialect} does not list tables. Its dialect needs {nameof(DatabaseDialect.TablesSql)}.");
         var tables = new List<TableEntry>();
         foreach (var row in rows.Concat(ReadCollection(connection, "Views") ?? []))
         {
@@ -65,7 +73,10 @@ internal static class ProviderSchema
             tables.Add(new TableEntry(new TableName(null, schema, name), type, reach));
         }
 
-        return [.. tables.DistinctBy(table => table.Name).OrderBy(table => table.Name.ToString(), StringComparer.Ordinal)];
+        return
+        [
+            .. tables.DistinctBy(table => table.Name).OrderBy(table => table.Name.ToString(), StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>The columns of a table or subquery, by a query that returns no rows.</summary>
@@ -78,13 +89,19 @@ internal static class ProviderSchema
         var behavior = isTable ? CommandBehavior.KeyInfo : CommandBehavior.Default;
         await using var reader = await command.ExecuteReaderAsync(behavior, cancellation);
         using var schema = QueryIfSupported(reader.GetSchemaTable);
-        return [.. Enumerable.Range(0, reader.FieldCount).Select(ordinal => DescribeColumn(ordinal, schema?.Rows[ordinal]))];
+        return
+        [
+            .. Enumerable.Range(0, reader.FieldCount).Select(ordinal => DescribeColumn(ordinal, schema?.Rows[ordinal])),
+        ];
 
         Column DescribeColumn(int ordinal, DataRow? row)
         {
             var type = StandardTypes.ResolveTypeName(
-                reader.GetDataTypeName(ordinal).ToLowerInvariant(), reader.GetFieldType(ordinal),
-                FindText(row, SchemaTableColumn.NumericPrecision), FindText(row, SchemaTableColumn.NumericScale), dialect);
+                reader.GetDataTypeName(ordinal).ToLowerInvariant(),
+                reader.GetFieldType(ordinal),
+                FindText(row, SchemaTableColumn.NumericPrecision),
+                FindText(row, SchemaTableColumn.NumericScale),
+                dialect);
             if (!isTable)
             {
                 return new Column(reader.GetName(ordinal), type, IsNullable: true);

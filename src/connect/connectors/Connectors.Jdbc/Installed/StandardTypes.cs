@@ -3,7 +3,9 @@ using System.Numerics;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>The types of standard SQL, which count where the dialect of an installed database says nothing else.</summary>
+/// <summary>
+/// The types of standard SQL, which count where the dialect of an installed database says nothing else.
+/// </summary>
 internal static class StandardTypes
 {
     private const int MaxPrecision = 38;
@@ -52,9 +54,12 @@ internal static class StandardTypes
         _ => ColumnKind.String,
     };
 
-    /// <summary>The type of a result's column: the provider's name for it, unless that would be misunderstood.</summary>
+    /// <summary>
+    /// The type of a result's column: the provider's name for it, unless that would be misunderstood.
+    /// </summary>
     /// <param name="values">The .NET type of its values.</param>
-    public static string ResolveTypeName(string name, Type values, string? precision, string? scale, DatabaseDialect dialect)
+    public static string ResolveTypeName(
+        string name, Type values, string? precision, string? scale, DatabaseDialect dialect)
     {
         var standardName = SqlTypesByClrType.GetValueOrDefault(values);
         var standardType = Classify(TypeName.Parse(standardName ?? ""));

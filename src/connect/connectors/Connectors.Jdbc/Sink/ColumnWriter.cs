@@ -6,22 +6,26 @@ using System.Text;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Converts one field's values for the table's column. Databases round and truncate silently, so this class rejects such a value or reports the
-/// change.
+/// Converts one field's values for the table's column. Databases round and truncate silently, so this class rejects
+/// such a value or reports the change.
 /// </summary>
-internal sealed class ColumnWriter(Dialect dialect, TableName table, Column column, Schema schema, WallClock clock, IPluginContext context)
+internal sealed class ColumnWriter(
+    Dialect dialect, TableName table, Column column, Schema schema, WallClock clock, IPluginContext context)
 {
-    public const string Fix = $"Change the column's type with ALTER TABLE, or leave the field out with {SinkSettings.FieldsKey}.";
+    public const string Fix =
+        $"Change the column's type with ALTER TABLE, or leave the field out with {SinkSettings.FieldsKey}.";
 
     /// <summary>
-    /// Smaller numbers are rejected for a date column. MySQL reads 20260131 as a date, and would misread a count of days since 1970 in the same way.
+    /// Smaller numbers are rejected for a date column. MySQL reads 20260131 as a date, and would misread a count of
+    /// days since 1970 in the same way.
     /// </summary>
     private const long MinDateInDigits = 10_000_000;
 
     private readonly TypeName _typeName = TypeName.Parse(column.Type);
     private readonly ColumnType _type = dialect.Classify(TypeName.Parse(column.Type));
     private readonly Func<object, object>? _convert =
-        DebeziumTypes.FindConversion(schema, TypeName.Parse(column.Type), dialect.Classify(TypeName.Parse(column.Type)));
+        DebeziumTypes.FindConversion(
+            schema, TypeName.Parse(column.Type), dialect.Classify(TypeName.Parse(column.Type)));
     private bool _hasReported;
 
     public string Name => column.Name;
@@ -50,7 +54,9 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
 
         // Oracle's DATE has a time of day, in whole seconds.
         var isDateWithTime = _typeName.Name == "date" && _type.Kind == ColumnKind.Timestamp;
-        if (isDateWithTime && ColumnValues.ConvertForColumn(_type, fitted) is WideTime time && time.Ticks % TimeSpan.TicksPerSecond != 0)
+        if (isDateWithTime
+            && ColumnValues.ConvertForColumn(_type, fitted) is WideTime time
+            && time.Ticks % TimeSpan.TicksPerSecond != 0)
         {
             ReportChangeOnce($"drops the fraction of a second from times such as {time}");
         }
@@ -60,7 +66,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
     {
         var timeFormat = schema.Name == LogicalTypes.Date ? "" : "'T'HH:mm:ss.FFFFFFF'Z'";
         var text = WideTime.Of(schema, value)?.ToString(timeFormat) ?? Reasons.FormatValue(value);
-        return new DataException($"The column '{Name}' ({column.Type}) of {table} cannot hold {text}: {reason} {Fix}", cause);
+        return new DataException(
+            $"The column '{Name}' ({column.Type}) of {table} cannot hold {text}: {reason} {Fix}", cause);
     }
 
     private static BigDecimal ToBigDecimal(object number) =>
@@ -73,7 +80,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
     {
         DateOnly date when IsYear => date.Year,
         null or DateOnly => value,
-        _ when WideTime.Of(schema, value) is { } time => value is int ? FormatWideTime(time, null, value) : ConvertInstant(time, value),
+        _ when WideTime.Of(schema, value) is { } time =>
+            value is int ? FormatWideTime(time, null, value) : ConvertInstant(time, value),
         int when schema.Name == LogicalTypes.Time => "24:00:00",
         string text => ConvertText(text),
         sbyte or short or int or long or float or double or BigDecimal => ConvertNumber(value),
@@ -95,7 +103,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             return FormatWideTime(local, offset, value);
         }
 
-        // Clamp the time. The end of the year 9999 often means "still valid", and only the time zone has moved it out of range.
+        // Clamp the time. The end of the year 9999 often means "still valid", and only the time zone has moved it out
+        // of range.
         ReportChangeOnce($"holds its closest time in place of {local}");
         return new DateTimeOffset(local.Clamped.Ticks, TimeSpan.Zero);
     }
@@ -200,7 +209,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             ColumnKind.Decimal => ConvertToDecimal(value),
             _ when _type.IsNumber && !isWhole => ConvertToInteger(value),
             ColumnKind.Date when isWhole && !IsYear && IsTooSmallForDate(value) =>
-                throw CreateValueError(value, "A number without a schema is no date. Dates need a converter that keeps schemas."),
+                throw CreateValueError(
+                    value, "A number without a schema is no date. Dates need a converter that keeps schemas."),
             _ => value,
         };
     }
@@ -260,7 +270,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         var isSingle = _type.Kind == ColumnKind.Float32;
         if (value is float single)
         {
-            // Send the float as a double: MySQL parses the shortest string of the largest float as a double that is out of range.
+            // Send the float as a double: MySQL parses the shortest string of the largest float as a double that is out
+            // of range.
             return isSingle ? (double)single : value;
         }
 
@@ -272,7 +283,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         var exact = ToBigDecimal(value);
         var wide = double.Parse(exact.ToString(), CultureInfo.InvariantCulture);
         var stored = isSingle ? (object)(float)wide : wide;
-        if (stored is float.PositiveInfinity or float.NegativeInfinity or double.PositiveInfinity or double.NegativeInfinity)
+        if (stored is float.PositiveInfinity or float.NegativeInfinity or double.PositiveInfinity
+            or double.NegativeInfinity)
         {
             throw CreateValueError(value, "The number is out of range.");
         }

@@ -14,7 +14,8 @@ public sealed class JdbcSinkConnector : SinkConnector
 
     public override string? FindOwnOffsets(IReadOnlyDictionary<string, string?> settings)
     {
-        if (!bool.TryParse(settings.GetValueOrDefault(SinkSettings.ExactlyOnceKey), out var isExactlyOnce) || !isExactlyOnce)
+        if (!bool.TryParse(settings.GetValueOrDefault(SinkSettings.ExactlyOnceKey), out var isExactlyOnce)
+            || !isExactlyOnce)
         {
             return null;
         }
@@ -23,7 +24,8 @@ public sealed class JdbcSinkConnector : SinkConnector
         return $"the table {table}";
     }
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation)
     {
         var problems = ConfigChecks.ProblemsOf(Database.Url, () => Database.From(config, Databases));
         var settings = SinkSettings.From(config);
@@ -59,7 +61,8 @@ public sealed class JdbcSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new JdbcSinkTask(Databases);

@@ -5,11 +5,18 @@ using DataException = Milena.Connect.Api.DataException;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Writes each batch in one transaction. If a bad record fails it, its halves get transactions of their own.</summary>
-/// <remarks>Savepoints would not do: some databases have none, and in SQL Server and SQLite an error can end the whole transaction.</remarks>
+/// <summary>
+/// Writes each batch in one transaction. If a bad record fails it, its halves get transactions of their own.
+/// </summary>
+/// <remarks>
+/// Savepoints would not do: some databases have none, and in SQL Server and SQLite an error can end the whole
+/// transaction.
+/// </remarks>
 internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : BatchSinkTask("database")
 {
-    /// <summary>Each partition's offset in the offset table. Earlier records are skipped if they are delivered again.</summary>
+    /// <summary>
+    /// Each partition's offset in the offset table. Earlier records are skipped if they are delivered again.
+    /// </summary>
     private readonly Dictionary<SinkPartition, long?> _storedOffsets = [];
 
     private Database _database = null!;
@@ -27,7 +34,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
     protected override string Destination => _database.Where;
 
-    public override async ValueTask OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
+    public override async ValueTask OpenAsync(
+        IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
     {
         ForgetStoredOffsets(partitions);
         try
@@ -49,7 +57,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         await ReleaseExclusiveConnectionAsync();
     }
 
-    public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
+    public override ValueTask CloseAsync(
+        IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
         ForgetStoredOffsets(partitions);
         return base.CloseAsync(partitions, areLost, cancellation);
@@ -70,7 +79,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         _writer = new RowWriter(_database.Dialect, _tables);
         if (config.GetBoolean(SinkSettings.ExactlyOnceKey))
         {
-            _offsets = new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), Context.ConnectorName);
+            _offsets = new OffsetTable(
+                _database.Dialect, config.GetString(SinkSettings.OffsetTableKey), Context.ConnectorName);
         }
 
         _maxRetries = config.Find(SinkSettings.RetriesKey) is null ? null : config.GetInt(SinkSettings.RetriesKey);
@@ -99,7 +109,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             foreach (var batch in unwritten.Chunk(_settings.BatchSize))
             {
                 _hasFreshTables = false;
-                await WriteBatchAsync(batch, record => record, part => CommitBatchAsync(part, cancellation), cancellation);
+                await WriteBatchAsync(
+                    batch, record => record, part => CommitBatchAsync(part, cancellation), cancellation);
             }
         }
         catch (Exception e) when (e is not ConnectException && IsTemporary(e) && !cancellation.IsCancellationRequested)
@@ -108,7 +119,9 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             _failures++;
             if (_maxRetries is { } maxRetries && _failures > maxRetries)
             {
-                throw new ConnectException($"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Describe(e)}", e);
+                throw new ConnectException(
+                    $"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Describe(e)}",
+                    e);
             }
 
             throw new RetriableException(Reasons.Describe(e), e);
@@ -122,7 +135,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         _failures = 0;
     }
 
-    protected override async ValueTask RejectAsync(SinkRecord record, DataException cause, CancellationToken cancellation)
+    protected override async ValueTask RejectAsync(
+        SinkRecord record, DataException cause, CancellationToken cancellation)
     {
         await base.RejectAsync(record, cause, cancellation);
         if (_offsets is not null)
@@ -161,7 +175,9 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         }
     }
 
-    /// <summary>Finds the record that fails the task, and writes nothing. Each dry run includes the rows before its part.</summary>
+    /// <summary>
+    /// Finds the record that fails the task, and writes nothing. Each dry run includes the rows before its part.
+    /// </summary>
     private Task RejectFirstBadRecordAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         var validCount = 0;
@@ -177,7 +193,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
     /// <returns>False if nothing was tried, because a rollback could not undo it.</returns>
     /// <exception cref="BatchRejectedException">A record is bad, and nothing was written.</exception>
-    private async Task<bool> TryWriteAsync(IReadOnlyList<SinkRecord> records, bool isDryRun, CancellationToken cancellation)
+    private async Task<bool> TryWriteAsync(
+        IReadOnlyList<SinkRecord> records, bool isDryRun, CancellationToken cancellation)
     {
         var connection = await ConnectAsync(cancellation);
         var rows = new List<Row>(records.Count);
@@ -216,8 +233,11 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         }
     }
 
-    /// <param name="completedRecords">The records whose offsets are stored with the rows. If null, the transaction is rolled back.</param>
-    private async Task WriteInTransactionAsync(IReadOnlyList<Row> rows, IReadOnlyList<SinkRecord>? completedRecords, CancellationToken cancellation)
+    /// <param name="completedRecords">
+    /// The records whose offsets are stored with the rows. If null, the transaction is rolled back.
+    /// </param>
+    private async Task WriteInTransactionAsync(
+        IReadOnlyList<Row> rows, IReadOnlyList<SinkRecord>? completedRecords, CancellationToken cancellation)
     {
         var connection = await ConnectAsync(cancellation);
         await using var transaction = await connection.BeginTransactionAsync(cancellation);
@@ -234,7 +254,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             .ToDictionary(group => group.Key, group => group.Last().Origin.Offset + 1);
         foreach (var (partition, offset) in nextOffsets)
         {
-            if (!await _offsets!.TryMoveAsync(connection, transaction, partition, _storedOffsets[partition], offset, cancellation))
+            if (!await _offsets!.TryMoveAsync(
+                connection, transaction, partition, _storedOffsets[partition], offset, cancellation))
             {
                 _storedOffsets.Remove(partition);
                 throw new RetriableException(
@@ -249,7 +270,9 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         }
     }
 
-    /// <returns>The offset after the last record written; null if none was written yet, or there is no offset table.</returns>
+    /// <returns>
+    /// The offset after the last record written; null if none was written yet, or there is no offset table.
+    /// </returns>
     private async ValueTask<long?> FindStoredOffsetAsync(SinkPartition partition, CancellationToken cancellation)
     {
         if (!_storedOffsets.TryGetValue(partition, out var next) && _offsets is not null)
@@ -284,7 +307,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             if (_database.Dialect.MaxMessageSqlLength is { } query)
             {
                 command.CommandText = query;
-                _writer.MaxMessageLength = Convert.ToInt64(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture);
+                _writer.MaxMessageLength = Convert.ToInt64(
+                    await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture);
             }
 
             return _connection;
@@ -303,7 +327,10 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         }
     }
 
-    /// <summary>Whether the error is known to be about the values of a record. Drivers throw .NET's own exceptions when they convert one.</summary>
+    /// <summary>
+    /// Whether the error is known to be about the values of a record. Drivers throw .NET's own exceptions when they
+    /// convert one.
+    /// </summary>
     private bool IsDataError(Exception error) => !IsTemporary(error) && error switch
     {
         DbException failure => _database.Dialect.IsDataError(failure),
@@ -317,9 +344,11 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         _ => false,
     };
 
-    private bool IsTemporary(Exception error) => _database.Dialect.IsTransient(error) || _connection is { State: not ConnectionState.Open };
+    private bool IsTemporary(Exception error) =>
+        _database.Dialect.IsTransient(error) || _connection is { State: not ConnectionState.Open };
 
-    private ValueTask ReleaseExclusiveConnectionAsync() => _database.Dialect.LocksOthersOut ? DisconnectAsync() : ValueTask.CompletedTask;
+    private ValueTask ReleaseExclusiveConnectionAsync() =>
+        _database.Dialect.LocksOthersOut ? DisconnectAsync() : ValueTask.CompletedTask;
 
     private async ValueTask DisconnectAsync()
     {

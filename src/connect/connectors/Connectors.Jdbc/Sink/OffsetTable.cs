@@ -38,7 +38,8 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
             // Another task may have created it at the same time.
             if ((await dialect.ListColumnsAsync(connection, _table, cancellation)).Count == 0)
             {
-                throw new ConnectException($"The table {_table} for offsets cannot be created: {Reasons.Describe(e)}", e);
+                throw new ConnectException(
+                    $"The table {_table} for offsets cannot be created: {Reasons.Describe(e)}", e);
             }
         }
     }
@@ -54,9 +55,16 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
     }
 
     /// <param name="last">The offset that this task expects in the table; null for none.</param>
-    /// <returns>False if another task has written in the meantime. The transaction must then not be committed.</returns>
+    /// <returns>
+    /// False if another task has written in the meantime. The transaction must then not be committed.
+    /// </returns>
     public async Task<bool> TryMoveAsync(
-        DbConnection connection, DbTransaction transaction, SinkPartition partition, long? last, long next, CancellationToken cancellation)
+        DbConnection connection,
+        DbTransaction transaction,
+        SinkPartition partition,
+        long? last,
+        long next,
+        CancellationToken cancellation)
     {
         await using var command = connection.CreateCommand();
         var parameters = new Parameters(dialect, command);
@@ -67,7 +75,12 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
             command.CommandText = Dialect.Insert(
                 dialect.Quote(_table),
                 [dialect.Quote("connector"), dialect.Quote("topic"), dialect.Quote("partition_id"), offset],
-                [parameters.Add(connector), parameters.Add(partition.Topic), parameters.Add(partition.Partition), parameters.Add(next)]);
+                [
+                    parameters.Add(connector),
+                    parameters.Add(partition.Topic),
+                    parameters.Add(partition.Partition),
+                    parameters.Add(next),
+                ]);
         }
         else
         {

@@ -11,12 +11,15 @@ internal sealed record RowShape(IReadOnlyList<SinkColumn> Keys, IReadOnlyList<Si
 
 /// <summary>A record, converted to a row of a table.</summary>
 /// <param name="Values">First the values of the keys, then those of the other columns.</param>
-internal sealed record Row(SinkRecord Record, TableName Table, RowShape Shape, IReadOnlyList<object?> Values, bool IsDelete);
+internal sealed record Row(
+    SinkRecord Record, TableName Table, RowShape Shape, IReadOnlyList<object?> Values, bool IsDelete);
 
 /// <summary>Turns records into rows.</summary>
 internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
 {
-    /// <summary>Bounds the cache of plans. Schemas change rarely, but schemaless records add a plan for each new set of fields.</summary>
+    /// <summary>
+    /// Bounds the cache of plans. Schemas change rarely, but schemaless records add a plan for each new set of fields.
+    /// </summary>
     private const int MaxShapes = 1000;
 
     private static readonly string[] KafkaColumns = ["__connect_topic", "__connect_partition", "__connect_offset"];
@@ -30,7 +33,8 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         var isDelete = record.Value is null;
         if (isDelete && !settings.Deletes)
         {
-            throw new DataException($"A record without a value has no row. {SinkSettings.DeletesKey}=true deletes the row of its key.");
+            throw new DataException(
+                $"A record without a value has no row. {SinkSettings.DeletesKey}=true deletes the row of its key.");
         }
 
         var key = JsonText.ConvertMapToStruct(record.Key);
@@ -99,12 +103,14 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                 AddKeyColumn(settings.KeyFields[0], key, (_, recordKey, _) => recordKey);
                 break;
             case KeyMode.RecordKey:
-                throw new DataException($"The record's key is a single value: name its column in {SinkSettings.KeyFieldsKey}.");
+                throw new DataException(
+                    $"The record's key is a single value: name its column in {SinkSettings.KeyFieldsKey}.");
             case KeyMode.RecordValue when value?.Type == SchemaType.Struct:
                 AddKeyFields(value, (_, _, recordValue) => recordValue);
                 break;
             case KeyMode.RecordValue:
-                throw new DataException($"The record's value has no fields, and {SinkSettings.KeyModeKey}=record_value needs them.");
+                throw new DataException(
+                    $"The record's value has no fields, and {SinkSettings.KeyModeKey}=record_value needs them.");
         }
 
         var others = new List<SinkColumn>();
@@ -142,7 +148,9 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
 
         void AddKeyFields(Schema schema, Reading source)
         {
-            var fieldNames = settings.KeyFields.Count > 0 ? settings.KeyFields : schema.Fields.Select(field => field.Name);
+            var fieldNames = settings.KeyFields.Count > 0
+                ? settings.KeyFields
+                : schema.Fields.Select(field => field.Name);
             foreach (var name in fieldNames)
             {
                 var index = schema.IndexOf(name);
@@ -167,7 +175,9 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         return ToColumnValue(value, source.Schema.Fields[index].Schema);
     }
 
-    /// <summary>Structs, arrays and maps are written as JSON strings, except for the struct that is a decimal.</summary>
+    /// <summary>
+    /// Structs, arrays and maps are written as JSON strings, except for the struct that is a decimal.
+    /// </summary>
     private static Schema ToColumnSchema(Schema schema)
     {
         var isNested = schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map;

@@ -4,7 +4,9 @@ using MySqlConnector;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Sends rows in the order of their records, because the same key may be written and deleted several times.</summary>
+/// <summary>
+/// Sends rows in the order of their records, because the same key may be written and deleted several times.
+/// </summary>
 internal sealed class RowWriter(Dialect dialect, TableManager tables)
 {
     /// <summary>The most statements in one message to the server. Larger batches are hardly faster.</summary>
@@ -17,11 +19,13 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     private const int RowOverheadBytes = 1024;
 
     /// <summary>
-    /// The largest message that the server accepts, in bytes. The server disconnects a client that sends more, which would look like an outage.
+    /// The largest message that the server accepts, in bytes. The server disconnects a client that sends more, which
+    /// would look like an outage.
     /// </summary>
     public long MaxMessageLength { get; set; } = long.MaxValue;
 
-    public async Task WriteAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
+    public async Task WriteAsync(
+        DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
         if (connection.CanCreateBatch)
         {
@@ -62,8 +66,12 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
         }
     }
 
-    /// <summary>Adds advice to the server's error about a value that does not fit. Also adds the value if the error names its column.</summary>
-    public async Task<string> ExplainAsync(DbConnection connection, Row row, Exception error, CancellationToken cancellation)
+    /// <summary>
+    /// Adds advice to the server's error about a value that does not fit. Also adds the value if the error names its
+    /// column.
+    /// </summary>
+    public async Task<string> ExplainAsync(
+        DbConnection connection, Row row, Exception error, CancellationToken cancellation)
     {
         // SQLSTATE class 22 is "data exception". MySQL reports "Data truncated" with 01000, the state of a warning, and
         // "Incorrect integer value" with HY000, the state of any error.
@@ -86,7 +94,8 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
         return $"{row.Table} refuses a value: {error.Message}. {ColumnWriter.Fix}";
     }
 
-    private async Task SendInBatchesAsync(DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
+    private async Task SendInBatchesAsync(
+        DbConnection connection, DbTransaction transaction, IReadOnlyList<Row> rows, CancellationToken cancellation)
     {
         await using var batch = connection.CreateBatch();
         batch.Transaction = transaction;
@@ -134,7 +143,10 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
         _ => 0,
     };
 
-    /// <summary>Finds the statement for a row. Its table was already prepared before the transaction, because DDL would commit it.</summary>
+    /// <summary>
+    /// Finds the statement for a row. Its table was already prepared before the transaction, because DDL would commit
+    /// it.
+    /// </summary>
     private async ValueTask<(string? Sql, TableStatements Statements)> FindStatementAsync(
         DbConnection connection, Row row, CancellationToken cancellation)
     {

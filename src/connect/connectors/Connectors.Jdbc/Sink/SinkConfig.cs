@@ -20,8 +20,18 @@ internal enum KeyMode
 
 /// <summary>The settings of the sink, named as in Confluent's connector.</summary>
 internal sealed record SinkSettings(
-    InsertMode Insert, KeyMode Keys, IReadOnlyList<string> KeyFields, IReadOnlySet<string> Fields, string TableFormat, string TextColumn,
-    bool Deletes, bool Creates, bool Evolves, bool UsesDefaults, int BatchSize, WallClock Clock)
+    InsertMode Insert,
+    KeyMode Keys,
+    IReadOnlyList<string> KeyFields,
+    IReadOnlySet<string> Fields,
+    string TableFormat,
+    string TextColumn,
+    bool Deletes,
+    bool Creates,
+    bool Evolves,
+    bool UsesDefaults,
+    int BatchSize,
+    WallClock Clock)
 {
     public const string InsertModeKey = "insert.mode";
     public const string KeyModeKey = "pk.mode";
@@ -43,7 +53,10 @@ internal sealed record SinkSettings(
         .. SourceConfig.ConnectionKeys(),
         new(InsertModeKey, ConfigType.String, "insert adds rows, upsert replaces those with the same key, update changes rows that are there.")
         {
-            Default = "insert", Importance = ConfigImportance.High, Group = "Writes", AllowedValues = ["insert", "upsert", "update"]
+            Default = "insert",
+            Importance = ConfigImportance.High,
+            Group = "Writes",
+            AllowedValues = ["insert", "upsert", "update"]
         },
         new(DeletesKey, ConfigType.Boolean, "A record without a value deletes the row of its key. Needs pk.mode=record_key.")
         {
@@ -67,7 +80,10 @@ internal sealed record SinkSettings(
         {
             Group = "Data Mapping"
         },
-        new(FieldsKey, ConfigType.List, "The fields of the value that are written. Left out, all are.") { Group = "Data Mapping" },
+        new(FieldsKey, ConfigType.List, "The fields of the value that are written. Left out, all are.")
+        {
+            Group = "Data Mapping",
+        },
         new(TextColumnKey, ConfigType.String, "The column for values that are texts without fields.")
         {
             Default = "record_value", Group = "Data Mapping", Importance = ConfigImportance.Low
@@ -76,8 +92,16 @@ internal sealed record SinkSettings(
         {
             Default = "true", Group = "Data Mapping", Importance = ConfigImportance.Low
         },
-        new(CreatesKey, ConfigType.Boolean, "Create tables that are missing.") { Default = "false", Group = "DDL Support" },
-        new(EvolvesKey, ConfigType.Boolean, "Add columns that are missing.") { Default = "false", Group = "DDL Support" },
+        new(CreatesKey, ConfigType.Boolean, "Create tables that are missing.")
+        {
+            Default = "false",
+            Group = "DDL Support",
+        },
+        new(EvolvesKey, ConfigType.Boolean, "Add columns that are missing.")
+        {
+            Default = "false",
+            Group = "DDL Support",
+        },
         new(RetriesKey, ConfigType.Int, "How often to try again while the database is away, before the task fails. Left out, it tries for ever.")
         {
             Group = "Retries", FindProblem = ConfigChecks.AtLeast(0)

@@ -3,17 +3,24 @@ using System.Data.Common;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>The statements for rows of one shape.</summary>
-/// <param name="Write">The INSERT, upsert or UPDATE. Null for an UPDATE of rows that have only key columns: there is nothing to set.</param>
+/// <param name="Write">
+/// The INSERT, upsert or UPDATE. Null for an UPDATE of rows that have only key columns: there is nothing to set.
+/// </param>
 /// <param name="Delete">The DELETE. Null if the rows have no key.</param>
 /// <param name="Columns">In the order of a row's values.</param>
-/// <param name="FirstWritten">The value whose parameter stands first in <paramref name="Write"/>: an UPDATE has the keys last.</param>
-internal sealed record TableStatements(string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns, int FirstWritten = 0)
+/// <param name="FirstWritten">
+/// The value whose parameter stands first in <paramref name="Write"/>: an UPDATE has the keys last.
+/// </param>
+internal sealed record TableStatements(
+    string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns, int FirstWritten = 0)
 {
     /// <summary>Whether a rollback undoes the statements.</summary>
     public bool HasTransactions { get; init; } = true;
 }
 
-/// <summary>Builds and caches the statements for each table. Creates tables and adds columns if the settings allow it.</summary>
+/// <summary>
+/// Builds and caches the statements for each table. Creates tables and adds columns if the settings allow it.
+/// </summary>
 internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPluginContext context)
 {
     private readonly Dictionary<(TableName Table, RowShape Shape), TableStatements?> _statements = [];
@@ -21,9 +28,12 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
     public void ClearCache() => _statements.Clear();
 
     /// <returns>Null if the row is a delete and its table does not exist.</returns>
-    /// <exception cref="DataException">The row has a field for which the table has no column, and can get none.</exception>
+    /// <exception cref="DataException">
+    /// The row has a field for which the table has no column, and can get none.
+    /// </exception>
     /// <exception cref="ConnectException">The table is missing, or cannot be changed.</exception>
-    public async ValueTask<TableStatements?> PrepareAsync(DbConnection connection, Row row, CancellationToken cancellation)
+    public async ValueTask<TableStatements?> PrepareAsync(
+        DbConnection connection, Row row, CancellationToken cancellation)
     {
         if (!_statements.TryGetValue((row.Table, row.Shape), out var statements))
         {
@@ -37,7 +47,8 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         return statements;
     }
 
-    private async Task<TableStatements?> PrepareTableAsync(DbConnection connection, Row row, CancellationToken cancellation)
+    private async Task<TableStatements?> PrepareTableAsync(
+        DbConnection connection, Row row, CancellationToken cancellation)
     {
         var (table, columns) = await FindTableAsync(connection, row.Table, cancellation);
         if (columns.Count == 0)
@@ -52,10 +63,15 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 
         columns = await AddMissingColumnsAsync(connection, table, row.Shape, columns, cancellation);
         var statements = BuildStatements(table, row.Shape, columns);
-        return statements with { HasTransactions = await dialect.HasTransactionsAsync(connection, table, cancellation) };
+        return statements with
+        {
+            HasTransactions = await dialect.HasTransactionsAsync(connection, table, cancellation),
+        };
     }
 
-    /// <summary>Looks for a table by its exact name, and then by the name that it has if created without quotes.</summary>
+    /// <summary>
+    /// Looks for a table by its exact name, and then by the name that it has if created without quotes.
+    /// </summary>
     /// <returns>The given name and no columns if the table is missing.</returns>
     private async Task<(TableName Name, IReadOnlyList<Column> Columns)> FindTableAsync(
         DbConnection connection, TableName table, CancellationToken cancellation)
@@ -100,7 +116,11 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
     }
 
     private async Task<IReadOnlyList<Column>> AddMissingColumnsAsync(
-        DbConnection connection, TableName table, RowShape shape, IReadOnlyList<Column> columns, CancellationToken cancellation)
+        DbConnection connection,
+        TableName table,
+        RowShape shape,
+        IReadOnlyList<Column> columns,
+        CancellationToken cancellation)
     {
         var missing = FindMissingColumns(columns, shape);
         if (missing.Count > 0 && !settings.Evolves)
@@ -112,7 +132,8 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 
         if (missing.FirstOrDefault(column => shape.Keys.Contains(column)) is { } key)
         {
-            throw new ConnectException($"The table {table} has no column {key.Name}, and a primary key is never changed.");
+            throw new ConnectException(
+                $"The table {table} has no column {key.Name}, and a primary key is never changed.");
         }
 
         // Every new column is nullable, because existing rows have no value for it.
@@ -141,7 +162,9 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
             _ when others.Count == 0 => null,
             _ => $"UPDATE {name} SET {string.Join(", ", assignments)} WHERE {where}",
         };
-        var writers = shape.All.Select(field => new ColumnWriter(dialect, table, FindColumn(columns, field.Name)!, field.Schema, settings.Clock, context));
+        var writers = shape.All.Select(
+            field => new ColumnWriter(
+                dialect, table, FindColumn(columns, field.Name)!, field.Schema, settings.Clock, context));
         var delete = keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}";
         var firstWritten = settings.Insert == InsertMode.Update ? keys.Count : 0;
         return new TableStatements(write, delete, [.. writers], firstWritten);

@@ -24,7 +24,12 @@ internal sealed class ColumnReader
     private readonly Action<Column, string>? _onInvalidDate;
 
     /// <param name="onInvalidDate">Gets each date that the calendar lacks, unless it is all zeros.</param>
-    public ColumnReader(Dialect dialect, Column column, int ordinal, SourceSettings settings, Action<Column, string>? onInvalidDate = null)
+    public ColumnReader(
+        Dialect dialect,
+        Column column,
+        int ordinal,
+        SourceSettings settings,
+        Action<Column, string>? onInvalidDate = null)
     {
         _onInvalidDate = onInvalidDate;
         _dialect = dialect;
@@ -33,7 +38,8 @@ internal sealed class ColumnReader
         _settings = settings;
         var name = TypeName.Parse(column.Type);
         var readsAsDecimal = name is { Word: "bigint", IsUnsigned: true }
-            && settings.Config.GetString(SourceConfig.UnsignedLongs).Equals("decimal", StringComparison.OrdinalIgnoreCase);
+            && settings.Config.GetString(SourceConfig.UnsignedLongs)
+                .Equals("decimal", StringComparison.OrdinalIgnoreCase);
         var type = readsAsDecimal ? new ColumnType(ColumnKind.Decimal, UnsignedLongDigits) : dialect.Classify(name);
         var (schema, read) = MapType(type);
         _read = read;
@@ -57,15 +63,20 @@ internal sealed class ColumnReader
         {
             return _read(row);
         }
-        catch (Exception e) when (e is FormatException or OverflowException or InvalidCastException or ArgumentException or DataException)
+        catch (Exception e)
+            when (e is FormatException or OverflowException or InvalidCastException or ArgumentException
+                or DataException)
         {
             var fix = TypeName.Parse(_column.Type) switch
             {
                 { Word: "bigint", IsUnsigned: true } => $"{SourceConfig.UnsignedLongs}=decimal holds it.",
-                { Word: "time" } when Field.Schema.Name is not null => $"{SourceConfig.Types}={SourceSettings.Plain} makes texts of durations.",
+                { Word: "time" } when Field.Schema.Name is not null =>
+                    $"{SourceConfig.Types}={SourceSettings.Plain} makes texts of durations.",
                 _ => $"A {SourceConfig.Query} with CAST can change its type.",
             };
-            throw new DataException($"The column '{_column.Name}' ({_column.Type}) holds a value that is no {Field.Schema}: {e.Message} {fix}", e);
+            throw new DataException(
+                $"The column '{_column.Name}' ({_column.Type}) holds a value that is no {Field.Schema}: {e.Message} {fix}",
+                e);
         }
     }
 
@@ -80,9 +91,12 @@ internal sealed class ColumnReader
         ColumnKind.Float64 => (Schema.Float64, row => Convert.ToDouble(ReadValue(row), CultureInfo.InvariantCulture)),
         ColumnKind.Decimal => MapNumber(type),
         ColumnKind.Bytes => (Schema.Bytes, ReadBytes),
-        ColumnKind.Date when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => ReadTimeOrSubstitute(row)?.ToString("")),
-        ColumnKind.Date => (LogicalTypes.DateSchema, row => ReadTimeOrSubstitute(row) is { } day ? ClampInfinity(day).ToDate() : null),
-        ColumnKind.Time when SourceSettings.IsPlain(_settings.Config) => (Schema.String, row => FormatDuration(_dialect.ReadTimeOfDay(row, _ordinal))),
+        ColumnKind.Date when SourceSettings.IsPlain(_settings.Config) =>
+            (Schema.String, row => ReadTimeOrSubstitute(row)?.ToString("")),
+        ColumnKind.Date =>
+            (LogicalTypes.DateSchema, row => ReadTimeOrSubstitute(row) is { } day ? ClampInfinity(day).ToDate() : null),
+        ColumnKind.Time when SourceSettings.IsPlain(_settings.Config) =>
+            (Schema.String, row => FormatDuration(_dialect.ReadTimeOfDay(row, _ordinal))),
         ColumnKind.Time => (LogicalTypes.TimeSchema, ReadTimeOfDay),
         ColumnKind.Timestamp or ColumnKind.Moment => MapTime(isMoment: type.Kind == ColumnKind.Moment),
         _ => (Schema.String, ReadText),
@@ -113,7 +127,8 @@ internal sealed class ColumnReader
             };
         }
 
-        // Oracle's plain NUMBER stays a decimal, as in Confluent's connector. It is the usual type of keys, which a double would round.
+        // Oracle's plain NUMBER stays a decimal, as in Confluent's connector. It is the usual type of keys, which a
+        // double would round.
         var isPlainOracleNumber = precision == 0 && scale > ColumnType.ScaleWithoutLimit;
         var hasFraction = scale > 0 && !isPlainOracleNumber;
         var mapsToDouble = mapping switch
@@ -125,7 +140,8 @@ internal sealed class ColumnReader
         };
         if (mapsToDouble)
         {
-            return (Schema.Float64, row => double.Parse(_dialect.ReadNumber(row, _ordinal), CultureInfo.InvariantCulture));
+            return (Schema.Float64,
+                row => double.Parse(_dialect.ReadNumber(row, _ordinal), CultureInfo.InvariantCulture));
         }
 
         if (mapping == NumberMapping.Plain)
@@ -144,7 +160,8 @@ internal sealed class ColumnReader
         };
         return (schema, row => BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(scale));
 
-        BigInteger ReadInteger(DbDataReader row) => BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(0).Unscaled;
+        BigInteger ReadInteger(DbDataReader row) =>
+            BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(0).Unscaled;
     }
 
     private (Schema Schema, Func<DbDataReader, object?> Read) MapTime(bool isMoment)
@@ -153,11 +170,15 @@ internal sealed class ColumnReader
         return _settings.Granularity switch
         {
             "micros_long" => (Schema.Int64, row => ToInt64(ReadInstant(row).Ticks / TimeSpan.TicksPerMicrosecond)),
-            "micros_string" => (Schema.String, row => (ReadInstant(row).Ticks / TimeSpan.TicksPerMicrosecond).ToString(CultureInfo.InvariantCulture)),
+            "micros_string" => (Schema.String,
+                row => (ReadInstant(row).Ticks / TimeSpan.TicksPerMicrosecond).ToString(CultureInfo.InvariantCulture)),
             "nanos_long" => (Schema.Int64, row => ToInt64(ReadInstant(row).Ticks * TimeSpan.NanosecondsPerTick)),
-            "nanos_string" => (Schema.String, row => (ReadInstant(row).Ticks * TimeSpan.NanosecondsPerTick).ToString(CultureInfo.InvariantCulture)),
-            "micros_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.ffffff")),
-            "nanos_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.fffffff'00'")),
+            "nanos_string" => (Schema.String,
+                row => (ReadInstant(row).Ticks * TimeSpan.NanosecondsPerTick).ToString(CultureInfo.InvariantCulture)),
+            "micros_iso_datetime_string" =>
+                (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.ffffff")),
+            "nanos_iso_datetime_string" =>
+                (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.fffffff'00'")),
             SourceSettings.Plain => (Schema.String, row => ReadTimeOrSubstitute(row)?.ToString(plainFormat)),
             _ => (LogicalTypes.TimestampSchema, row => (FindInstant(row) ?? InvalidDateSubstitute)?.ToTimestamp()),
         };
@@ -186,7 +207,9 @@ internal sealed class ColumnReader
     /// <summary>1970-01-01, which replaces MySQL's 0000-00-00 in a field that cannot be null.</summary>
     private static WideTime Epoch => default;
 
-    /// <summary>Clamps PostgreSQL's infinite times to the years 1 and 9999, which nearly every sink can store.</summary>
+    /// <summary>
+    /// Clamps PostgreSQL's infinite times to the years 1 and 9999, which nearly every sink can store.
+    /// </summary>
     private static WideTime ClampInfinity(WideTime time) => time.IsInfinite ? time.Clamped : time;
 
     private static string FormatDuration(TimeSpan time)

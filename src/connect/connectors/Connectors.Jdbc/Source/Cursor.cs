@@ -2,8 +2,8 @@ namespace Milena.Connectors.Jdbc;
 
 /// <summary>The columns by which new rows of a table are found.</summary>
 /// <param name="Counter">
-/// The incrementing column. With <see cref="ReadMode.Timestamp"/> it only orders rows with the same timestamp, and is the table's primary key if that
-/// is a single integer.
+/// The incrementing column. With <see cref="ReadMode.Timestamp"/> it only orders rows with the same timestamp, and is
+/// the table's primary key if that is a single integer.
 /// </param>
 /// <param name="Times">The timestamp columns. The first that is not null in a row is used.</param>
 internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Column> Times)
@@ -12,8 +12,10 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
 
     private static readonly HashSet<string> UpdateTimeNames =
     [
-        "updated", "updatedat", "updatedon", "updatetime", "updatets", "lastupdate", "lastupdated", "lastupdatedat", "updatedate", "dateupdated",
-        "modified", "modifiedat", "modifiedon", "modifytime", "lastmodified", "lastmodifiedat", "modifieddate", "datemodified",
+        "updated", "updatedat", "updatedon", "updatetime", "updatets", "lastupdate", "lastupdated", "lastupdatedat",
+        "updatedate", "dateupdated",
+        "modified", "modifiedat", "modifiedon", "modifytime", "lastmodified", "lastmodifiedat", "modifieddate",
+        "datemodified",
         "changedat", "lastchanged", "lastchange",
     ];
 
@@ -24,28 +26,37 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     public bool IsExact => Counter is not null;
 
     /// <summary>
-    /// Set if rows may have no time. Then a catch-up query before the query by time reads the rows that the latter cannot find: with a counter, the
-    /// new rows whose time is null or behind the position; in bulk mode, all rows without a time.
+    /// Set if rows may have no time. Then a catch-up query before the query by time reads the rows that the latter
+    /// cannot find: with a counter, the new rows whose time is null or behind the position; in bulk mode, all rows
+    /// without a time.
     /// </summary>
     public Cursor? CatchUp { get; private init; }
 
     /// <summary>Whether the counter's position is tracked separately from the timestamp's.</summary>
     public bool CountsApart => CatchUp is { IsExact: true };
 
-    /// <param name="choice">A message for the user about the automatically chosen mode, or about nullable columns; null if there is none.</param>
+    /// <param name="choice">
+    /// A message for the user about the automatically chosen mode, or about nullable columns; null if there is none.
+    /// </param>
     /// <exception cref="ConfigException">The table has no such column.</exception>
-    public static Cursor Choose(SourceSettings settings, Dialect dialect, string table, IReadOnlyList<Column> columns, out string? choice)
+    public static Cursor Choose(
+        SourceSettings settings, Dialect dialect, string table, IReadOnlyList<Column> columns, out string? choice)
     {
         var counterName = ColumnMappings.Find(settings.Config, SourceConfig.CounterMapping, table)?[0]
             ?? NullIfEmpty(settings.Config.Find(SourceConfig.Counter));
         var timeNames = ColumnMappings.Find(settings.Config, SourceConfig.TimesMapping, table)
             ?? [.. settings.Config.GetList(SourceConfig.Times).Where(name => name.Length > 0)];
         var key = FindIntegerKey(dialect, columns);
-        var counter = counterName is null ? columns.FirstOrDefault(column => column.IsAutoIncrement) : GetColumn(counterName);
-        IReadOnlyList<Column> times = timeNames.Count == 0 ? GuessTimeColumns(dialect, columns) : [.. timeNames.Select(GetColumn)];
+        var counter = counterName is null
+            ? columns.FirstOrDefault(column => column.IsAutoIncrement)
+            : GetColumn(counterName);
+        IReadOnlyList<Column> times = timeNames.Count == 0
+            ? GuessTimeColumns(dialect, columns)
+            : [.. timeNames.Select(GetColumn)];
         if (times.FirstOrDefault(column => !dialect.IsTime(GetKind(dialect, column))) is { } other)
         {
-            throw new ConfigException($"The column {other.Name} of {table} is {other.Type}, and {SourceConfig.Times} needs a time.");
+            throw new ConfigException(
+                $"The column {other.Name} of {table} is {other.Type}, and {SourceConfig.Times} needs a time.");
         }
 
         times = dialect.Align(times);
@@ -58,7 +69,8 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             var hasCounter = hasNamedColumns ? counterName is not null : counter is not null;
             var hasTimes = hasNamedColumns ? timeNames.Count > 0 : times.Count > 0;
 
-            // Without a counter, a new row with an old time would never be found. Only a column that the database sets is trusted then.
+            // Without a counter, a new row with an old time would never be found. Only a column that the database sets
+            // is trusted then.
             if (needsCatchUp && !hasCounter && !times[0].IsTouched)
             {
                 hasTimes = false;
@@ -126,7 +138,8 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             ReadMode.TimestampIncrementing =>
                 $"New and changed rows of {table} are found by {JoinNames(times)} and {counter!.Name} (mode=timestamp+incrementing). {limits}",
             ReadMode.Incrementing => $"New rows of {table} are found by {counter!.Name} (mode=incrementing); changed and deleted rows are not.",
-            ReadMode.Timestamp => $"New and changed rows of {table} are found by {JoinNames(times)} (mode=timestamp). {limits}",
+            ReadMode.Timestamp =>
+                $"New and changed rows of {table} are found by {JoinNames(times)} (mode=timestamp). {limits}",
             _ => $"{table} has no column that tells new rows, so it is read whole {settings.BulkIntervalText} (mode=bulk). "
                 + "Deleted rows are not found.",
         };
@@ -137,12 +150,14 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     {
         if (mode is ReadMode.Incrementing or ReadMode.TimestampIncrementing && counter is null)
         {
-            throw new ConfigException($"{table} has no column that counts up by itself: name one in {SourceConfig.Counter}.");
+            throw new ConfigException(
+                $"{table} has no column that counts up by itself: name one in {SourceConfig.Counter}.");
         }
 
         if (mode is ReadMode.Timestamp or ReadMode.TimestampIncrementing && times.Count == 0)
         {
-            throw new ConfigException($"{table} has no column that looks like the time of the last change: name one in {SourceConfig.Times}.");
+            throw new ConfigException(
+                $"{table} has no column that looks like the time of the last change: name one in {SourceConfig.Times}.");
         }
 
         return mode switch
@@ -176,13 +191,15 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             return null;
         }
 
-        var isInteger = GetKind(dialect, key) is ColumnKind.Int8 or ColumnKind.Int16 or ColumnKind.Int32 or ColumnKind.Int64;
+        var isInteger =
+            GetKind(dialect, key) is ColumnKind.Int8 or ColumnKind.Int16 or ColumnKind.Int32 or ColumnKind.Int64;
         return isInteger ? key : null;
     }
 
     private static IReadOnlyList<Column> GuessTimeColumns(Dialect dialect, IReadOnlyList<Column> columns)
     {
-        var candidates = columns.Where(column => GetKind(dialect, column) is ColumnKind.Timestamp or ColumnKind.Moment).ToList();
+        var candidates = columns.Where(column => GetKind(dialect, column) is ColumnKind.Timestamp or ColumnKind.Moment)
+            .ToList();
         var updateTime = candidates.Find(column => column.IsTouched)
             ?? candidates.Find(column => UpdateTimeNames.Contains(NormalizeName(column.Name)));
         if (updateTime is null)
@@ -195,21 +212,27 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             return [updateTime];
         }
 
-        // Some applications leave this column null until the first update. Fall back on the creation time for such rows.
-        var creationTime = candidates.Find(column => !column.IsNullable && CreationTimeNames.Contains(NormalizeName(column.Name)));
+        // Some applications leave this column null until the first update. Fall back on the creation time for such
+        // rows.
+        var creationTime = candidates.Find(
+            column => !column.IsNullable && CreationTimeNames.Contains(NormalizeName(column.Name)));
         return creationTime is null ? [updateTime] : [updateTime, creationTime];
     }
 
-    private static ColumnKind GetKind(Dialect dialect, Column column) => dialect.Classify(TypeName.Parse(column.Type)).Kind;
+    private static ColumnKind GetKind(Dialect dialect, Column column) =>
+        dialect.Classify(TypeName.Parse(column.Type)).Kind;
 
     private static string NormalizeName(string name) => name.Replace("_", "").ToLowerInvariant();
 
-    private static string JoinNames(IEnumerable<Column> columns) => string.Join(", ", columns.Select(column => column.Name));
+    private static string JoinNames(IEnumerable<Column> columns) =>
+        string.Join(", ", columns.Select(column => column.Name));
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrWhiteSpace(text) ? null : text;
 }
 
-/// <summary>Parses settings that map table patterns to columns: <c>shop\.orders:[updated_at|created_at],.*:id</c>.</summary>
+/// <summary>
+/// Parses settings that map table patterns to columns: <c>shop\.orders:[updated_at|created_at],.*:id</c>.
+/// </summary>
 internal static class ColumnMappings
 {
     /// <returns>Null if no pattern matches the table.</returns>

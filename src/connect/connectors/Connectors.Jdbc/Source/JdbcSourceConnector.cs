@@ -17,17 +17,22 @@ public sealed class JdbcSourceConnector : SourceConnector
 
     public override IEnumerable<ConfigFile> FindFiles(ConfigValues config) => DatabaseFiles.Find(config, Databases);
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation)
     {
         var problems = ConfigChecks.ProblemsOf(Database.Url, () => Database.From(config, Databases));
         if (SourceSettings.FindQuery(config) is not null && TableListKeys.FirstOrDefault(HasEntries) is { } list)
         {
-            problems.Add(new ConfigProblem(list, $"A connector reads a query or tables: {SourceConfig.Query} and {list} exclude each other."));
+            problems.Add(
+                new ConfigProblem(
+                    list, $"A connector reads a query or tables: {SourceConfig.Query} and {list} exclude each other."));
         }
 
         if (HasEntries(SourceConfig.Include) && HasEntries(SourceConfig.Exclude))
         {
-            problems.Add(new ConfigProblem(SourceConfig.Exclude, $"{SourceConfig.Include} and {SourceConfig.Exclude} exclude each other."));
+            problems.Add(
+                new ConfigProblem(
+                    SourceConfig.Exclude, $"{SourceConfig.Include} and {SourceConfig.Exclude} exclude each other."));
         }
 
         return new(problems);
@@ -42,13 +47,18 @@ public sealed class JdbcSourceConnector : SourceConnector
         database.ReportIgnored(context);
         if (SourceSettings.FindQuery(config) is null)
         {
-            _tableMonitor = new TableMonitor(database, new TableFilter(config, database.Dialect), context, config.GetMs(SourceConfig.TablePollIntervalMs));
+            _tableMonitor = new TableMonitor(
+                database,
+                new TableFilter(config, database.Dialect),
+                context,
+                config.GetMs(SourceConfig.TablePollIntervalMs));
         }
 
         return Task.CompletedTask;
     }
 
-    public override async ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
+    public override async ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation)
     {
         if (_tableMonitor is null)
         {
@@ -65,12 +75,14 @@ public sealed class JdbcSourceConnector : SourceConnector
     public override SourceTask CreateTask() => new JdbcSourceTask(Databases);
 
     /// <summary>
-    /// True only for modes with an incrementing column. In other modes a table may have only a timestamp to resume from, or no position at all.
+    /// True only for modes with an incrementing column. In other modes a table may have only a timestamp to resume
+    /// from, or no position at all.
     /// </summary>
     public override bool? IsExactlyOnce(ConfigValues config) =>
         SourceSettings.From(config).Mode is ReadMode.Incrementing or ReadMode.TimestampIncrementing;
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (!partition.ContainsKey(TablePosition.TableKey) && !partition.ContainsKey(TablePosition.QueryKey))
         {

@@ -4,10 +4,15 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Reads its tables in turn, over one connection. While the database is unavailable, the task reports that and retries.</summary>
+/// <summary>
+/// Reads its tables in turn, over one connection. While the database is unavailable, the task reports that and retries.
+/// </summary>
 internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : SourceTask
 {
-    /// <summary>The longest that a poll waits for a table to become due, so that the task returns control to the worker regularly.</summary>
+    /// <summary>
+    /// The longest that a poll waits for a table to become due, so that the task returns control to the worker
+    /// regularly.
+    /// </summary>
     private const long MaxWaitMs = 5000;
     private const int FirstPauseMs = 500;
 
@@ -22,7 +27,8 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     private TimeSpan _maxBackoff;
     private int _failures;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var settings = SourceSettings.From(config);
         _database = Database.From(config, installed);
@@ -46,7 +52,8 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
             return;
         }
 
-        var tables = JsonSerializer.Deserialize<List<TableTopic>>(config.Settings.GetValueOrDefault(SourceConfig.Tables) ?? "[]")!;
+        var tables = JsonSerializer.Deserialize<List<TableTopic>>(
+            config.Settings.GetValueOrDefault(SourceConfig.Tables) ?? "[]")!;
         var connectionSettings = new DbConnectionStringBuilder { ConnectionString = _database.ConnectionString };
         var database = connectionSettings.TryGetValue("Database", out var name) ? name as string : null;
         foreach (var (table, topic) in tables)
@@ -58,7 +65,8 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
             {
                 if (await context.FindOffsetAsync(candidate, cancellation) is { Count: > 0 } offset)
                 {
-                    // An offset in the oldest format, whose table name has no schema, is read but then stored in the newest format.
+                    // An offset in the oldest format, whose table name has no schema, is read but then stored in the
+                    // newest format.
                     if (candidate.Count > 1)
                     {
                         partition = candidate;
@@ -118,13 +126,18 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         await base.DisposeAsync();
     }
 
-    /// <summary>Reports a statement that hangs, for example on a lock. Statements have no timeout, because a large table may take long.</summary>
+    /// <summary>
+    /// Reports a statement that hangs, for example on a lock. Statements have no timeout, because a large table may
+    /// take long.
+    /// </summary>
     private async Task<T> ReportIfHangingAsync<T>(TableReader table, Task<T> reading)
     {
         await ((Task)reading).WaitAsync(LongStatement).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!reading.IsCompleted)
         {
-            _context.ReportFailure("statement", $"{_database.Where} has given no rows of {table.Name} for a minute or more. The table may be locked.");
+            _context.ReportFailure(
+                "statement",
+                $"{_database.Where} has given no rows of {table.Name} for a minute or more. The table may be locked.");
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _context.ReportFailure("statement", null);
         }
@@ -159,7 +172,9 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         _failures++;
         if (_failures >= _maxAttempts)
         {
-            throw new ConnectException($"{_database.Where} was away {_failures} times ({SourceConfig.Attempts}): {Reasons.Describe(cause)}", cause);
+            throw new ConnectException(
+                $"{_database.Where} was away {_failures} times ({SourceConfig.Attempts}): {Reasons.Describe(cause)}",
+                cause);
         }
 
         var doublings = Math.Min(_failures - 1, 20);

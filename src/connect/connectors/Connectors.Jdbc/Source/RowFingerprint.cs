@@ -3,8 +3,13 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>A fingerprint to recognise a row later: a 24-bit hash of its column names, followed by a 24-bit hash of its values.</summary>
-/// <remarks>It is stored in offsets, so every process and version must compute the same value, and a JSON number must hold it exactly.</remarks>
+/// <summary>
+/// A fingerprint to recognise a row later: a 24-bit hash of its column names, followed by a 24-bit hash of its values.
+/// </summary>
+/// <remarks>
+/// It is stored in offsets, so every process and version must compute the same value, and a JSON number must hold it
+/// exactly.
+/// </remarks>
 internal struct RowFingerprint
 {
     private const int Bits = 24;

@@ -3,10 +3,14 @@ using System.Globalization;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Keeps offsets in MySQL's TIMESTAMP columns from skipping rows, although the stored timestamp has two possible meanings.</summary>
+/// <summary>
+/// Keeps offsets in MySQL's TIMESTAMP columns from skipping rows, although the stored timestamp has two possible
+/// meanings.
+/// </summary>
 /// <remarks>
-/// Earlier versions store the server's local time, interpreted in <c>db.timezone</c>. Confluent's connector and users store the real instant. An
-/// offset without a <see cref="TablePosition.Shift"/> may be either, so the task continues from the earlier of the two.
+/// Earlier versions store the server's local time, interpreted in <c>db.timezone</c>. Confluent's connector and users
+/// store the real instant. An offset without a <see cref="TablePosition.Shift"/> may be either, so the task continues
+/// from the earlier of the two.
 /// </remarks>
 internal static class ServerClock
 {
@@ -15,7 +19,10 @@ internal static class ServerClock
 
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
-    /// <summary>Resolves an ambiguous position, and sets its shift so that a worker of an earlier version would not skip rows either.</summary>
+    /// <summary>
+    /// Resolves an ambiguous position, and sets its shift so that a worker of an earlier version would not skip rows
+    /// either.
+    /// </summary>
     public static async Task<TablePosition> ResolvePositionAsync(
         DbConnection connection, TablePosition position, WallClock clock, CancellationToken cancellation)
     {
@@ -49,7 +56,8 @@ internal static class ServerClock
             await using var command = connection.CreateCommand();
             var time = $"'{((WideTime)moment.Clamped).ToString(" HH:mm:ss")}'";
             command.CommandText = $"SELECT TIMESTAMPDIFF(SECOND, {time}, {MySqlDialect.ToServerLocalTime(time)})";
-            return TimeSpan.FromSeconds(Convert.ToInt64(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture));
+            return TimeSpan.FromSeconds(
+                Convert.ToInt64(await command.ExecuteScalarAsync(cancellation), CultureInfo.InvariantCulture));
         }
     }
 }

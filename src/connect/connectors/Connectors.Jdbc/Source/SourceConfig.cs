@@ -46,13 +46,21 @@ internal static class SourceConfig
             "How new rows are found: by a column that counts up, by a column with the time of the last change, by both, "
             + "or not at all (bulk reads everything each time). Left out, it is chosen for each table.")
         {
-            Importance = ConfigImportance.High, Group = "Mode",
-            AllowedValues = ["", "bulk", "incrementing", "timestamp", "timestamp+incrementing"], Dependents = [Counter, Times],
+            Importance = ConfigImportance.High,
+            Group = "Mode",
+            AllowedValues = ["", "bulk", "incrementing", "timestamp", "timestamp+incrementing"],
+            Dependents = [Counter, Times],
         },
         new(Counter, ConfigType.String, "The column that counts up. Left out, it is the one that the database counts by itself.") { Group = "Mode" },
-        new(CounterMapping, ConfigType.List, "Such columns by tables: pattern:column,pattern:column.") { Group = "Mode" },
+        new(CounterMapping, ConfigType.List, "Such columns by tables: pattern:column,pattern:column.")
+        {
+            Group = "Mode",
+        },
         new(Times, ConfigType.List, "The column with the time of the last change. Of several, the first that is not null counts.") { Group = "Mode" },
-        new(TimesMapping, ConfigType.List, "Such columns by tables: pattern:[column|column],pattern:[column].") { Group = "Mode" },
+        new(TimesMapping, ConfigType.List, "Such columns by tables: pattern:[column|column],pattern:[column].")
+        {
+            Group = "Mode",
+        },
         new(Initial, ConfigType.Long, "Where to begin in a table that has not been read yet, in milliseconds since 1970; -1 for now.")
         {
             Group = "Mode", Importance = ConfigImportance.Low
@@ -63,8 +71,16 @@ internal static class SourceConfig
         },
         new(Query, ConfigType.String, "Read the rows of this query, and no tables.") { Group = "Mode" },
         new(MaskedQuery, ConfigType.Password, "As query, and hidden in logs and responses.") { Group = "Mode" },
-        new(Suffix, ConfigType.String, "Put at the end of each query.") { Group = "Mode", Importance = ConfigImportance.Low },
-        new(Include, ConfigType.List, "The tables to read. Left out, all are.") { Group = "Tables", Importance = ConfigImportance.High },
+        new(Suffix, ConfigType.String, "Put at the end of each query.")
+        {
+            Group = "Mode",
+            Importance = ConfigImportance.Low,
+        },
+        new(Include, ConfigType.List, "The tables to read. Left out, all are.")
+        {
+            Group = "Tables",
+            Importance = ConfigImportance.High,
+        },
         new(Exclude, ConfigType.List, "The tables to leave out.") { Group = "Tables" },
         new(IncludePatterns, ConfigType.List, "Regular expressions for the whole names of tables to read.")
         {
@@ -79,10 +95,16 @@ internal static class SourceConfig
             Default = "TABLE", Group = "Tables", Importance = ConfigImportance.Low
         },
         new(Catalog, ConfigType.String, "The catalog whose tables are read.") { Group = "Tables" },
-        new(SchemaPattern, ConfigType.String, "The schema whose tables are read; % stands for any characters.") { Group = "Tables" },
+        new(SchemaPattern, ConfigType.String, "The schema whose tables are read; % stands for any characters.")
+        {
+            Group = "Tables",
+        },
         new(TablePollIntervalMs, ConfigType.Long, "How often to look for new and dropped tables.")
         {
-            Default = "60000", Group = "Tables", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "60000",
+            Group = "Tables",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(Prefix, ConfigType.String, "Stands before the table's name in the name of its topic. With a query, it is the topic.")
         {
@@ -94,7 +116,10 @@ internal static class SourceConfig
         },
         new(BatchRows, ConfigType.Int, "The most rows that are handed on at once.")
         {
-            Default = "1000", Group = "Connector", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "1000",
+            Group = "Connector",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(Delay, ConfigType.Long, "How old a change must be before it is read, so that transactions that began earlier have ended.")
         {
@@ -112,7 +137,9 @@ internal static class SourceConfig
         new(Numbers, ConfigType.String,
             "What becomes of decimal numbers: bytes with all digits (none), or whole and floating-point numbers where they fit.")
         {
-            Group = "Connector", Importance = ConfigImportance.Low, AllowedValues = ["none", "precision_only", "best_fit", "best_fit_eager_double"],
+            Group = "Connector",
+            Importance = ConfigImportance.Low,
+            AllowedValues = ["none", "precision_only", "best_fit", "best_fit_eager_double"],
         },
         new(Types, ConfigType.String, "Decimals, dates and times in Connect's types (connect, if left out), or as plain numbers and texts.")
         {
@@ -125,12 +152,23 @@ internal static class SourceConfig
         new(UnsignedLongs, ConfigType.String,
             "MySQL's BIGINT UNSIGNED becomes an int64 (long), or a decimal that also holds its numbers above 9223372036854775807.")
         {
-            Default = "long", Group = "Connector", Importance = ConfigImportance.Low, AllowedValues = ["long", "decimal"],
+            Default = "long",
+            Group = "Connector",
+            Importance = ConfigImportance.Low,
+            AllowedValues = ["long", "decimal"],
         },
         new(Isolation, ConfigType.String, "The isolation of the transactions that read.")
         {
             Default = "DEFAULT", Group = "Connector", Importance = ConfigImportance.Low,
-            AllowedValues = ["DEFAULT", "READ_UNCOMMITTED", "READ_COMMITTED", "REPEATABLE_READ", "SERIALIZABLE", "SQL_SERVER_SNAPSHOT"],
+            AllowedValues =
+            [
+                "DEFAULT",
+                "READ_UNCOMMITTED",
+                "READ_COMMITTED",
+                "REPEATABLE_READ",
+                "SERIALIZABLE",
+                "SQL_SERVER_SNAPSHOT",
+            ],
         },
     ];
 
@@ -143,15 +181,26 @@ internal static class SourceConfig
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = "Connection", Width = ConfigWidth.Long,
         },
-        new(Database.User, ConfigType.String, "The user, where the URL names none.") { Importance = ConfigImportance.High, Group = "Connection" },
-        new(Database.Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = "Connection" },
+        new(Database.User, ConfigType.String, "The user, where the URL names none.")
+        {
+            Importance = ConfigImportance.High,
+            Group = "Connection",
+        },
+        new(Database.Secret, ConfigType.Password, "The user's password.")
+        {
+            Importance = ConfigImportance.High,
+            Group = "Connection",
+        },
         new(Attempts, ConfigType.Int, "How often to try to reach the database before the task fails. Left out, it tries for ever.")
         {
             Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
         },
         new(Backoff, ConfigType.Long, "The longest pause between two tries.")
         {
-            Default = "10000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "10000",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(Database.DialectName, ConfigType.String,
             "For connection strings of .NET: MySqlDatabaseDialect, PostgreSqlDatabaseDialect, SqlServerDatabaseDialect, SqliteDatabaseDialect, "

@@ -27,22 +27,34 @@ internal enum NumberMapping
 /// <param name="Mode">Null to choose one for each table.</param>
 /// <param name="PollInterval">Null if <c>poll.interval.ms</c> is not set.</param>
 internal sealed record SourceSettings(
-    ConfigValues Config, ReadMode? Mode, TimeSpan? PollInterval, string? Query, string Suffix, int BatchRows, TimeSpan Delay,
-    NumberMapping Numbers, string Granularity, WallClock Clock)
+    ConfigValues Config,
+    ReadMode? Mode,
+    TimeSpan? PollInterval,
+    string? Query,
+    string Suffix,
+    int BatchRows,
+    TimeSpan Delay,
+    NumberMapping Numbers,
+    string Granularity,
+    WallClock Clock)
 {
     public const string Plain = "plain";
 
     public static readonly TimeSpan UsualPoll = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The poll interval where bulk reads were chosen automatically. It is long by default, so that whole tables are not copied every few seconds.
+    /// The poll interval where bulk reads were chosen automatically. It is long by default, so that whole tables are
+    /// not copied every few seconds.
     /// </summary>
     public TimeSpan BulkInterval => PollInterval ?? TimeSpan.FromHours(1);
 
     public string BulkIntervalText =>
-        PollInterval is { } interval ? string.Create(CultureInfo.InvariantCulture, $"every {interval.TotalSeconds} s") : "once an hour";
+        PollInterval is { } interval
+            ? string.Create(CultureInfo.InvariantCulture, $"every {interval.TotalSeconds} s")
+            : "once an hour";
 
-    public static bool IsPlain(ConfigValues config) => Plain.Equals(config.Find(SourceConfig.Types), StringComparison.OrdinalIgnoreCase);
+    public static bool IsPlain(ConfigValues config) =>
+        Plain.Equals(config.Find(SourceConfig.Types), StringComparison.OrdinalIgnoreCase);
 
     public static SourceSettings From(ConfigValues config) => new(
         config,

@@ -14,9 +14,12 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
 
     private readonly IReadOnlyList<string> _include = ReadNames(config, SourceConfig.Include);
     private readonly IReadOnlyList<string> _exclude = ReadNames(config, SourceConfig.Exclude);
-    private readonly List<Regex> _includePatterns = [.. ReadNames(config, SourceConfig.IncludePatterns).Select(Compile)];
-    private readonly List<Regex> _excludePatterns = [.. ReadNames(config, SourceConfig.ExcludePatterns).Select(Compile)];
-    private readonly HashSet<string> _types = new(config.GetList(SourceConfig.TableTypes), StringComparer.OrdinalIgnoreCase);
+    private readonly List<Regex> _includePatterns =
+        [.. ReadNames(config, SourceConfig.IncludePatterns).Select(Compile)];
+    private readonly List<Regex> _excludePatterns =
+        [.. ReadNames(config, SourceConfig.ExcludePatterns).Select(Compile)];
+    private readonly HashSet<string> _types =
+        new(config.GetList(SourceConfig.TableTypes), StringComparer.OrdinalIgnoreCase);
     private readonly string? _catalog = config.Find(SourceConfig.Catalog);
     private readonly string? _schema = config.Find(SourceConfig.SchemaPattern);
     private readonly string _prefix = config.Find(SourceConfig.Prefix) ?? "";
@@ -26,7 +29,9 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
     /// <param name="missing">The names in <c>table.whitelist</c> that match no table.</param>
     public IReadOnlyList<TableTopic> Choose(IReadOnlyList<TableEntry> tables, out IReadOnlyList<string> missing)
     {
-        var candidates = tables.Where(table => MatchesLikePattern(_catalog, table.Name.Catalog) && MatchesLikePattern(_schema, table.Name.Schema)).ToList();
+        var candidates = tables.Where(
+            table => MatchesLikePattern(_catalog, table.Name.Catalog)
+                && MatchesLikePattern(_schema, table.Name.Schema)).ToList();
         missing = [];
         IEnumerable<TableEntry> chosen;
         if (_include.Count > 0)
@@ -37,18 +42,24 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         }
         else
         {
-            // Partitions have the type PARTITION and are not selected here: their rows are read through the parent table.
-            chosen = candidates.Where(table => _types.Contains(table.Type) && (table.Reach != Reach.Named || _catalog is not null));
+            // Partitions have the type PARTITION and are not selected here: their rows are read through the parent
+            // table.
+            chosen = candidates.Where(
+                table => _types.Contains(table.Type) && (table.Reach != Reach.Named || _catalog is not null));
         }
 
         var wanted = chosen
             .Where(table => _includePatterns.Count == 0 || MatchesAny(_includePatterns, table.Name))
-            .Where(table => !MatchesAny(_excludePatterns, table.Name) && !_exclude.Any(name => IsNamed(table.Name, name, StringComparison.Ordinal)))
+            .Where(
+                table => !MatchesAny(_excludePatterns, table.Name)
+                    && !_exclude.Any(name => IsNamed(table.Name, name, StringComparison.Ordinal)))
             .ToList();
         return [.. wanted.Select(table => new TableTopic(table.Name, GetTopicName(table, wanted)))];
     }
 
-    /// <summary>Makes a valid topic name: replaces illegal characters with underscores, and truncates a long name.</summary>
+    /// <summary>
+    /// Makes a valid topic name: replaces illegal characters with underscores, and truncates a long name.
+    /// </summary>
     public static string SanitizeTopicName(string topic)
     {
         var legal = string.Concat(topic.Select(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' ? c : '_'));
@@ -59,11 +70,13 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         patterns.Any(pattern => pattern.IsMatch(table.ToString()) || pattern.IsMatch(table.Name));
 
     /// <summary>
-    /// The topic for a table. Tables with the same name get their schema as a prefix, except in the default schema, so that their rows do not mix.
+    /// The topic for a table. Tables with the same name get their schema as a prefix, except in the default schema, so
+    /// that their rows do not mix.
     /// </summary>
     private string GetTopicName(TableEntry table, IReadOnlyList<TableEntry> all)
     {
-        var isAlone = table.Reach == Reach.Default || !all.Any(other => other != table && other.Name.Name == table.Name.Name);
+        var isAlone = table.Reach == Reach.Default
+            || !all.Any(other => other != table && other.Name.Name == table.Name.Name);
         if (isAlone)
         {
             return SanitizeTopicName(_prefix + table.Name.Name);
@@ -102,7 +115,9 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         || name.Equals(table.ToString(), comparison)
         || name.Equals(dialect.Quote(table), comparison)
         || name.Equals(dialect.Quote(table.Name), comparison)
-        || (table.Catalog is not null && table.Schema is not null && name.Equals($"{table.Schema}.{table.Name}", comparison));
+        || (table.Catalog is not null
+            && table.Schema is not null
+            && name.Equals($"{table.Schema}.{table.Name}", comparison));
 
     private static bool MatchesLikePattern(string? pattern, string? name)
     {
@@ -115,5 +130,6 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         return Regex.IsMatch(name ?? "", $"^{regex}$", RegexOptions.CultureInvariant, Timeout);
     }
 
-    private static IReadOnlyList<string> ReadNames(ConfigValues config, string setting) => [.. config.GetList(setting).Where(name => name.Length > 0)];
+    private static IReadOnlyList<string> ReadNames(ConfigValues config, string setting) =>
+        [.. config.GetList(setting).Where(name => name.Length > 0)];
 }

@@ -4,9 +4,13 @@ using Milena.Platform;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>Polls the list of tables, and requests new tasks when tables appear or disappear.</summary>
-internal sealed class TableMonitor(Database database, TableFilter filter, IConnectorContext context, TimeSpan interval) : IAsyncDisposable
+internal sealed class TableMonitor(Database database, TableFilter filter, IConnectorContext context, TimeSpan interval)
+    : IAsyncDisposable
 {
-    /// <summary>The longest pause while the connector waits for its database or a table, so that the reported reason stays current.</summary>
+    /// <summary>
+    /// The longest pause while the connector waits for its database or a table, so that the reported reason stays
+    /// current.
+    /// </summary>
     private static readonly TimeSpan MaxPauseWhileWaiting = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -14,7 +18,9 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
     private volatile bool _isWaiting;
     private Task? _watching;
 
-    /// <returns>The current tables. While the database is unavailable, reports that and returns the last known tables, if any.</returns>
+    /// <returns>
+    /// The current tables. While the database is unavailable, reports that and returns the last known tables, if any.
+    /// </returns>
     /// <exception cref="ConnectException">The database refuses to list its tables.</exception>
     public async Task<IReadOnlyList<TableTopic>> CheckAsync(CancellationToken cancellation)
     {
@@ -50,10 +56,12 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
         try
         {
             await using var connection = await database.OpenAsync(cancellation);
-            var tables = filter.Choose(await database.Dialect.ListTablesAsync(connection, cancellation), out var missing);
+            var tables = filter.Choose(
+                await database.Dialect.ListTablesAsync(connection, cancellation), out var missing);
             if (missing.Count > 0)
             {
-                ReportWaitReason($"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}.");
+                ReportWaitReason(
+                    $"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}.");
             }
             else if (tables.Count == 0)
             {

@@ -35,27 +35,39 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
     public static readonly TablePosition Start = new(null, null);
 
-    /// <summary>Represents PostgreSQL's -infinity in offsets. Rows that really have this time are read again after a restart.</summary>
+    /// <summary>
+    /// Represents PostgreSQL's -infinity in offsets. Rows that really have this time are read again after a restart.
+    /// </summary>
     private static readonly WideTime StoredMinusInfinity = DateTime.MinValue;
 
     /// <summary>
-    /// Identifies the table as it was when the counter was read, to detect that it was recreated. Null if unknown, as in offsets that a user has set.
+    /// Identifies the table as it was when the counter was read, to detect that it was recreated. Null if unknown, as
+    /// in offsets that a user has set.
     /// </summary>
     public string? Incarnation { get; init; }
 
-    /// <summary>The <see cref="RowFingerprint"/> of the row with this counter value, or of the nearest row before it. Null if unknown.</summary>
+    /// <summary>
+    /// The <see cref="RowFingerprint"/> of the row with this counter value, or of the nearest row before it. Null if
+    /// unknown.
+    /// </summary>
     public long? Row { get; init; }
 
-    /// <summary>How much earlier than <see cref="Time"/> the offset's timestamp is: see <see cref="ServerClock"/>. Null where unknown.</summary>
+    /// <summary>
+    /// How much earlier than <see cref="Time"/> the offset's timestamp is: see <see cref="ServerClock"/>. Null where
+    /// unknown.
+    /// </summary>
     public TimeSpan? Shift { get; init; }
 
     /// <summary>
-    /// The counter of the row at <see cref="Time"/>, if a <see cref="Cursor.CatchUp"/> has taken <see cref="Counter"/> for itself. Each row up to
-    /// <see cref="Counter"/> was then read, or is ahead of this time and tie-breaker.
+    /// The counter of the row at <see cref="Time"/>, if a <see cref="Cursor.CatchUp"/> has taken <see cref="Counter"/>
+    /// for itself. Each row up to <see cref="Counter"/> was then read, or is ahead of this time and tie-breaker.
     /// </summary>
     public long? TieBreaker { get; init; }
 
-    /// <summary>The last row, if it is behind <see cref="Time"/> and has a date that the calendar lacks, such as MySQL's 2025-02-30.</summary>
+    /// <summary>
+    /// The last row, if it is behind <see cref="Time"/> and has a date that the calendar lacks, such as MySQL's
+    /// 2025-02-30.
+    /// </summary>
     public (string Time, long? Counter)? Invalid { get; init; }
 
     /// <exception cref="ConnectException">A field of the offset is not a number.</exception>
@@ -85,7 +97,9 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
             Row = FindNumber(offset, RowKey),
             Shift = shift,
             TieBreaker = FindNumber(offset, TieBreakerKey),
-            Invalid = offset.GetValueOrDefault(InvalidTimeKey) is string invalid ? (invalid, FindNumber(offset, InvalidCounterKey)) : null,
+            Invalid = offset.GetValueOrDefault(InvalidTimeKey) is string invalid
+                ? (invalid, FindNumber(offset, InvalidCounterKey))
+                : null,
         };
     }
 
@@ -146,7 +160,8 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
     /// <summary>The source partitions under which a table's offset may be stored, newest format first.</summary>
     /// <param name="database">The name of the database, which newer Java drivers put before the schema.</param>
-    public static IEnumerable<IReadOnlyDictionary<string, object?>> GetSourcePartitions(TableName table, string? database)
+    public static IEnumerable<IReadOnlyDictionary<string, object?>> GetSourcePartitions(
+        TableName table, string? database)
     {
         yield return CreateVersionedPartition(table);
         if (table.Catalog is null && table.Schema is not null && !string.IsNullOrEmpty(database))
@@ -156,7 +171,8 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
         yield return new Dictionary<string, object?> { [TableKey] = table.Name };
 
-        static Dictionary<string, object?> CreateVersionedPartition(TableName table) => new() { ["protocol"] = "1", [TableKey] = table.ToString() };
+        static Dictionary<string, object?> CreateVersionedPartition(TableName table) =>
+            new() { ["protocol"] = "1", [TableKey] = table.ToString() };
     }
 
     private static long GetSubsecondTicks(WideTime time) => time.Folded.Ticks % TimeSpan.TicksPerSecond;
@@ -165,7 +181,9 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     {
         try
         {
-            return offset.GetValueOrDefault(name) is { } value ? Convert.ToInt64(value, CultureInfo.InvariantCulture) : null;
+            return offset.GetValueOrDefault(name) is { } value
+                ? Convert.ToInt64(value, CultureInfo.InvariantCulture)
+                : null;
         }
         catch (Exception e) when (e is FormatException or InvalidCastException or OverflowException)
         {

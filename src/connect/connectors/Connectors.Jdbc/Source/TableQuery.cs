@@ -10,8 +10,16 @@ internal static class TableQuery
     /// <param name="isCatchUp">Whether to build the query of the cursor's <see cref="Cursor.CatchUp"/>.</param>
     /// <param name="limit">Null for all rows.</param>
     public static async Task<DbCommand> CreateAsync(
-        DbConnection connection, Dialect dialect, SourceSettings settings, string from, IReadOnlyList<Column> columns, Cursor cursor,
-        bool isCatchUp, TablePosition position, int? limit, CancellationToken cancellation)
+        DbConnection connection,
+        Dialect dialect,
+        SourceSettings settings,
+        string from,
+        IReadOnlyList<Column> columns,
+        Cursor cursor,
+        bool isCatchUp,
+        TablePosition position,
+        int? limit,
+        CancellationToken cancellation)
     {
         var command = connection.CreateCommand();
         var parameters = new Parameters(dialect, command);
@@ -151,9 +159,16 @@ internal static class TableQuery
             parameters.Add(parameter => dialect.SetTime(parameter, value, cursor.Times[0].Type));
     }
 
-    /// <summary>Builds the query for the row with the highest counter up to a value. Otherwise it returns the table's last row.</summary>
+    /// <summary>
+    /// Builds the query for the row with the highest counter up to a value. Otherwise it returns the table's last row.
+    /// </summary>
     public static DbCommand CreateLookup(
-        DbConnection connection, Dialect dialect, string from, IReadOnlyList<Column> columns, Column counter, long? value)
+        DbConnection connection,
+        Dialect dialect,
+        string from,
+        IReadOnlyList<Column> columns,
+        Column counter,
+        long? value)
     {
         var command = connection.CreateCommand();
         var names = string.Join(", ", columns.Select(dialect.Select));

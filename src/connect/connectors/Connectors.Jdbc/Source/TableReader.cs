@@ -4,13 +4,21 @@ using System.Runtime.ExceptionServices;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Polls one table or query. Rows are streamed from the server, so the whole result is never held in memory.</summary>
+/// <summary>
+/// Polls one table or query. Rows are streamed from the server, so the whole result is never held in memory.
+/// </summary>
 internal sealed class TableReader(
-    Database database, SourceSettings settings, TableName? table, string topic, IReadOnlyDictionary<string, object?> partition,
-    TablePosition start, ISourceTaskContext context) : IAsyncDisposable
+    Database database,
+    SourceSettings settings,
+    TableName? table,
+    string topic,
+    IReadOnlyDictionary<string, object?> partition,
+    TablePosition start,
+    ISourceTaskContext context) : IAsyncDisposable
 {
     /// <summary>
-    /// The <see cref="TablePosition.Incarnation"/> after the table was found missing. Any table that appears later differs from it.
+    /// The <see cref="TablePosition.Incarnation"/> after the table was found missing. Any table that appears later
+    /// differs from it.
     /// </summary>
     private const string Gone = "gone";
 
@@ -41,7 +49,8 @@ internal sealed class TableReader(
     private (long Counter, long Print)? _catchUpEnd;
 
     /// <summary>
-    /// The last row read, if the cursor has no counter. It is held back until the next row shows whether more rows have the same timestamp.
+    /// The last row read, if the cursor has no counter. It is held back until the next row shows whether more rows have
+    /// the same timestamp.
     /// </summary>
     private (Struct Value, RowTime Time)? _pendingRow;
 
@@ -132,10 +141,14 @@ internal sealed class TableReader(
 
     private string FromClause => table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
 
-    /// <summary>Schedules another try for a table that cannot be read yet. It comes soon, even if the poll interval is long.</summary>
+    /// <summary>
+    /// Schedules another try for a table that cannot be read yet. It comes soon, even if the poll interval is long.
+    /// </summary>
     private void ScheduleRetry()
     {
-        var pause = settings.PollInterval < SourceSettings.UsualPoll ? settings.PollInterval.Value : SourceSettings.UsualPoll;
+        var pause = settings.PollInterval < SourceSettings.UsualPoll
+            ? settings.PollInterval.Value
+            : SourceSettings.UsualPoll;
         DueAt = Environment.TickCount64 + (long)pause.TotalMilliseconds;
     }
 
@@ -182,7 +195,11 @@ internal sealed class TableReader(
             await InitializeTimePositionAsync(connection, cursor, cancellation);
         }
 
-        _columns = [.. columns.Select((column, index) => new ColumnReader(_dialect, column, index, settings, ReportInvalidDate))];
+        _columns =
+        [
+            .. columns.Select(
+                (column, index) => new ColumnReader(_dialect, column, index, settings, ReportInvalidDate)),
+        ];
         _emptyFingerprint = new RowFingerprint(columns);
         if (!cursor.CountsApart && _position.TieBreaker is { } tieBreaker)
         {
@@ -198,7 +215,9 @@ internal sealed class TableReader(
                 return null;
             }
 
-            _catchUpEnd = _isCatchUp ? await FindRowAsync(connection, columns, cursor.Counter!, null, cancellation) : null;
+            _catchUpEnd = _isCatchUp
+                ? await FindRowAsync(connection, columns, cursor.Counter!, null, cancellation)
+                : null;
         }
         else if (!cursor.CountsApart)
         {
@@ -208,7 +227,8 @@ internal sealed class TableReader(
 
         var limit = _dialect.ReadsInPages && _cursor.IsExact ? settings.BatchRows : (int?)null;
         _selected = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
-        _command = await TableQuery.CreateAsync(connection, _dialect, settings, FromClause, _selected, cursor, _isCatchUp, _position, limit, cancellation);
+        _command = await TableQuery.CreateAsync(
+            connection, _dialect, settings, FromClause, _selected, cursor, _isCatchUp, _position, limit, cancellation);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         if (!schema.Equals(_schema))
         {
@@ -251,7 +271,8 @@ internal sealed class TableReader(
 
     private void ReportTypes()
     {
-        if (settings.Config.Find(SourceConfig.Types) is null && _schema.Fields.Any(field => field.Schema.Name is not null)
+        if (settings.Config.Find(SourceConfig.Types) is null
+            && _schema.Fields.Any(field => field.Schema.Name is not null)
             && LogicalTypes.MayLoseSchemas(settings.Config.Settings))
         {
             context.ReportStatus(
@@ -262,17 +283,20 @@ internal sealed class TableReader(
     }
 
     /// <summary>
-    /// Detects a recreated table, whose counter may have restarted. Reading continues if the table still has the row that was read last, and
-    /// otherwise starts from the beginning.
+    /// Detects a recreated table, whose counter may have restarted. Reading continues if the table still has the row
+    /// that was read last, and otherwise starts from the beginning.
     /// </summary>
     /// <returns>False while a recreated table is empty, so that the decision must wait.</returns>
     private async Task<bool> TryFollowTableAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
     {
-        // Refresh the fingerprint on each poll: rows are updated and deleted, and a new index can look like a new table. Read the row before the
-        // incarnation, so that a row of a newer table is never stored with the old incarnation.
+        // Refresh the fingerprint on each poll: rows are updated and deleted, and a new index can look like a new
+        // table. Read the row before the incarnation, so that a row of a newer table is never stored with the old
+        // incarnation.
         var isBetweenPages = _dialect.ReadsInPages && _rowsInPage == settings.BatchRows;
-        var current = table is null || isBetweenPages ? null : await FindLastRowAsync(connection, columns, counter, cancellation);
+        var current = table is null || isBetweenPages
+            ? null
+            : await FindLastRowAsync(connection, columns, counter, cancellation);
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
         if (_position is not { Counter: { } last, Incarnation: { } before } || before == incarnation)
         {
@@ -291,13 +315,15 @@ internal sealed class TableReader(
             if (isLastRowMissing)
             {
                 context.ReportStatus(
-                    $"table {Name}", $"{Name} was made again without the row last read ({place}), so it is read from its beginning.");
+                    $"table {Name}",
+                    $"{Name} was made again without the row last read ({place}), so it is read from its beginning.");
                 _position = TablePosition.Start;
             }
             else if (!isComparable)
             {
                 context.ReportStatus(
-                    $"table {Name}", $"{Name} was altered or made again, and is read on behind {place}. Reset its offset to read all rows.");
+                    $"table {Name}",
+                    $"{Name} was altered or made again, and is read on behind {place}. Reset its offset to read all rows.");
                 _position = _position with { Row = print };
             }
         }
@@ -310,10 +336,16 @@ internal sealed class TableReader(
     /// <returns>Null where the table is empty, or no row was read yet.</returns>
     private async Task<(long Counter, long Print)?> FindLastRowAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation) =>
-        _position.Counter is null ? null : await FindRowAsync(connection, columns, counter, _position.Counter, cancellation);
+        _position.Counter is null
+            ? null
+            : await FindRowAsync(connection, columns, counter, _position.Counter, cancellation);
 
     private async Task<(long Counter, long Print)?> FindRowAsync(
-        DbConnection connection, IReadOnlyList<Column> columns, Column counter, long? upTo, CancellationToken cancellation)
+        DbConnection connection,
+        IReadOnlyList<Column> columns,
+        Column counter,
+        long? upTo,
+        CancellationToken cancellation)
     {
         await using var command = TableQuery.CreateLookup(connection, _dialect, FromClause, columns, counter, upTo);
         await using var rows = await command.ExecuteReaderAsync(cancellation);
@@ -324,7 +356,8 @@ internal sealed class TableReader(
 
         var fingerprint = _emptyFingerprint;
         _columns.ForEach(column => fingerprint.Add(column.Read(rows)));
-        return (Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture), fingerprint.Value);
+        return (Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture),
+            fingerprint.Value);
     }
 
     private void ReadRow(DbDataReader row, List<SourceRecord> records)
@@ -469,7 +502,8 @@ internal sealed class TableReader(
 
     private WideTime ConvertToUtc(WideTime time, Column column) => IsMoment(column) ? time : settings.Clock.ToUtc(time);
 
-    private async Task<WideTime> GetInitialTimeAsync(DbConnection connection, Cursor cursor, CancellationToken cancellation)
+    private async Task<WideTime> GetInitialTimeAsync(
+        DbConnection connection, Cursor cursor, CancellationToken cancellation)
     {
         var initial = settings.Config.GetLong(SourceConfig.Initial);
         if (initial != -1)
@@ -479,7 +513,8 @@ internal sealed class TableReader(
 
         var type = cursor.Times[0].Type;
         var isEarly = !cursor.Times[0].IsTouched;
-        if (await _dialect.ReadNowAsync(connection, type, TimeSpan.Zero, settings.Clock.Zone, isEarly, cancellation) is { } now)
+        if (await _dialect.ReadNowAsync(connection, type, TimeSpan.Zero, settings.Clock.Zone, isEarly, cancellation)
+            is { } now)
         {
             return ConvertToUtc(now, cursor.Times[0]);
         }

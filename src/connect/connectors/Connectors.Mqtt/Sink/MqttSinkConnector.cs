@@ -35,7 +35,8 @@ public sealed class MqttSinkConnector : SinkConnector
             Importance = ConfigImportance.Low
         });
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new(
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) => new(
     [
         .. MqttConfig.FindProblems(config),
         .. ConfigChecks.ProblemsOf(MqttConfig.Kcql, () => _ = new TopicNames(config)),
@@ -47,7 +48,8 @@ public sealed class MqttSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max).Select(CreateTaskSettings)]);
 
     public override SinkTask CreateTask() => new MqttSinkTask();

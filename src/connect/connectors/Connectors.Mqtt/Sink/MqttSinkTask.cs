@@ -7,15 +7,22 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Publishes records in their order. Offsets are committed when the broker has confirmed the messages.</summary>
+/// <summary>
+/// Publishes records in their order. Offsets are committed when the broker has confirmed the messages.
+/// </summary>
 internal sealed class MqttSinkTask() : BatchSinkTask("broker")
 {
-    /// <summary>The maximum number of messages in flight. Brokers close the connection when there are too many.</summary>
+    /// <summary>
+    /// The maximum number of messages in flight. Brokers close the connection when there are too many.
+    /// </summary>
     private const int MaxConcurrency = 20;
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The reason code for a packet that is too large. Mosquitto uses it for a message above its <c>message_size_limit</c>.</summary>
+    /// <summary>
+    /// The reason code for a packet that is too large. Mosquitto uses it for a message above its
+    /// <c>message_size_limit</c>.
+    /// </summary>
     private const MqttClientPublishReasonCode PacketTooLarge = (MqttClientPublishReasonCode)0x95;
 
     private Broker _broker = null!;
@@ -37,9 +44,11 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
             {
                 using var timeout = new CancellationTokenSource(CloseTimeout);
                 await client.DisconnectAsync(
-                    new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, timeout.Token);
+                    new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval },
+                    timeout.Token);
             }
-            catch (Exception e) when (e is MqttCommunicationException or MqttClientNotConnectedException or OperationCanceledException)
+            catch (Exception e)
+                when (e is MqttCommunicationException or MqttClientNotConnectedException or OperationCanceledException)
             {
                 // The connection is already closed.
             }
@@ -93,14 +102,16 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         var session = await _broker.ConnectAsync(_client, cancellation);
         _maxPacketBytes = session.MaximumPacketSize is > 0 ? session.MaximumPacketSize : null;
 
-        // With QoS 2, send one message at a time: brokers order messages by the second exchange, whose order this task does not control.
+        // With QoS 2, send one message at a time: brokers order messages by the second exchange, whose order this task
+        // does not control.
         var brokerLimit = session.ReceiveMaximum is > 0 ? session.ReceiveMaximum.Value : MaxConcurrency;
         _maxInFlight = _qos == MqttQualityOfServiceLevel.ExactlyOnce ? 1 : Math.Min(MaxConcurrency, brokerLimit);
         return _client;
     }
 
     /// <summary>Sends messages one after the other, and waits for the responses to all of them.</summary>
-    private async Task PublishAsync(IMqttClient client, IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
+    private async Task PublishAsync(
+        IMqttClient client, IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(client.Options.Timeout);
@@ -119,7 +130,8 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         foreach (var (record, send) in sends.Where(send => !send.Task.IsCompletedSuccessfully))
         {
             var error = send.Exception?.InnerException
-                ?? new TimeoutException($"The broker has not confirmed a message within {client.Options.Timeout.TotalSeconds:0.#} s.");
+                ?? new TimeoutException(
+                    $"The broker has not confirmed a message within {client.Options.Timeout.TotalSeconds:0.#} s.");
             if (error is not DataException cause)
             {
                 throw error as ConnectException ?? new RetriableException(error.GetBaseException().Message, error);
@@ -143,7 +155,8 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         // The broker would close the connection, which looks like an outage.
         if (_maxPacketBytes is { } max && GetPacketSize(message) > max)
         {
-            throw new DataException($"The message has {GetPacketSize(message)} bytes, and {_broker.Name} takes packets of {max}.");
+            throw new DataException(
+                $"The message has {GetPacketSize(message)} bytes, and {_broker.Name} takes packets of {max}.");
         }
 
         var result = await client.PublishAsync(message, cancellation);
@@ -152,7 +165,8 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
             var reason = $"{_broker.Name} refuses the message: {result.ReasonCode} {result.ReasonString}";
             throw result.ReasonCode switch
             {
-                MqttClientPublishReasonCode.TopicNameInvalid or MqttClientPublishReasonCode.PayloadFormatInvalid or PacketTooLarge =>
+                MqttClientPublishReasonCode.TopicNameInvalid or MqttClientPublishReasonCode.PayloadFormatInvalid
+                    or PacketTooLarge =>
                     new DataException(reason),
                 MqttClientPublishReasonCode.QuotaExceeded => new RetriableException(reason),
                 _ => new ConnectException(reason),

@@ -5,7 +5,12 @@ namespace Milena.Connectors.Mqtt;
 /// <summary>Converts values to payloads: bytes and strings as they are, everything else as JSON.</summary>
 internal static class Payload
 {
-    private static readonly PlainJson Json = new() { Times = JsonTimes.PaddedText, Floats = JsonFloats.Shortest, Maps = JsonMaps.Objects };
+    private static readonly PlainJson Json = new()
+    {
+        Times = JsonTimes.PaddedText,
+        Floats = JsonFloats.Shortest,
+        Maps = JsonMaps.Objects,
+    };
 
     /// <exception cref="DataException">There is no JSON for the value.</exception>
     public static byte[] ToBytes(Schema? schema, object? value) => value switch

@@ -21,10 +21,13 @@ internal sealed class IncomingMessage(MqttPublishPacket packet, IMqttChannelAdap
     public bool HasArrived { get; set; }
 }
 
-/// <summary>Buffers messages between the broker and the topic. Messages with QoS 1 and 2 are acknowledged when they are in the topic.</summary>
+/// <summary>
+/// Buffers messages between the broker and the topic. Messages with QoS 1 and 2 are acknowledged when they are in the
+/// topic.
+/// </summary>
 /// <remarks>
-/// If the broker has kept the session, it sends unacknowledged messages again over the next connection. Those that are already here are recognized,
-/// and do not become a second record.
+/// If the broker has kept the session, it sends unacknowledged messages again over the next connection. Those that are
+/// already here are recognized, and do not become a second record.
 /// </remarks>
 internal sealed class Inbox
 {
@@ -96,7 +99,8 @@ internal sealed class Inbox
     }
 
     /// <summary>The next messages; empty if none come within the given time.</summary>
-    public async ValueTask<IReadOnlyList<IncomingMessage>> TakeAsync(int max, TimeSpan timeout, CancellationToken cancellation)
+    public async ValueTask<IReadOnlyList<IncomingMessage>> TakeAsync(
+        int max, TimeSpan timeout, CancellationToken cancellation)
     {
         var messages = DequeueMessages(max);
         if (messages.Count == 0)
@@ -126,8 +130,8 @@ internal sealed class Inbox
             connection = message.Connection;
             if (!isExactlyOnce)
             {
-                // With QoS 1, the broker may reuse the id as soon as it has the acknowledgement. With QoS 2, the id stays in use
-                // until the second exchange.
+                // With QoS 1, the broker may reuse the id as soon as it has the acknowledgement. With QoS 2, the id
+                // stays in use until the second exchange.
                 _unacknowledged.Remove(id);
             }
         }
@@ -140,7 +144,8 @@ internal sealed class Inbox
         }
         catch (Exception) when (!cancellation.IsCancellationRequested)
         {
-            // The connection is lost. The broker sends the message again over the next one, and gets the response there.
+            // The connection is lost. The broker sends the message again over the next one, and gets the response
+            // there.
             lock (_lock)
             {
                 _unacknowledged.TryAdd(id, message);

@@ -10,11 +10,12 @@ using MQTTnet.Packets;
 namespace Milena.Connectors.Mqtt;
 
 /// <summary>
-/// Takes messages off a connection before MQTTnet sees them, because it would acknowledge them at once and buffer any number of them.
+/// Takes messages off a connection before MQTTnet sees them, because it would acknowledge them at once and buffer any
+/// number of them.
 /// </summary>
 /// <remarks>
-/// While the inbox is full, nothing is read, so that backpressure makes the broker wait. MQTTnet's pings get a local response, so that it does
-/// not drop the connection.
+/// While the inbox is full, nothing is read, so that backpressure makes the broker wait. MQTTnet's pings get a local
+/// response, so that it does not drop the connection.
 /// </remarks>
 internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) : IMqttChannelAdapter
 {
@@ -23,7 +24,9 @@ internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) 
     /// <summary>The number of pings that the broker has not responded to.</summary>
     private int _pendingPings;
 
-    /// <summary>The number of pings that got their responses here. The broker's responses to them come later, and are dropped.</summary>
+    /// <summary>
+    /// The number of pings that got their responses here. The broker's responses to them come later, and are dropped.
+    /// </summary>
     private int _locallyAnsweredPings;
 
     public long BytesReceived => connection.BytesReceived;
@@ -105,6 +108,7 @@ internal sealed class InboxAdapterFactory(Inbox inbox) : IMqttClientAdapterFacto
 {
     private readonly MqttClientAdapterFactory _defaultFactory = new();
 
-    public IMqttChannelAdapter CreateClientAdapter(MqttClientOptions options, MqttPacketInspector packetInspector, IMqttNetLogger logger) =>
+    public IMqttChannelAdapter CreateClientAdapter(
+        MqttClientOptions options, MqttPacketInspector packetInspector, IMqttNetLogger logger) =>
         new InboxAdapter(_defaultFactory.CreateClientAdapter(options, packetInspector, logger), inbox);
 }

@@ -43,7 +43,8 @@ public sealed class MqttSourceConnector : SourceConnector
             Importance = ConfigImportance.Low
         });
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation)
     {
         var sharedProblems = MqttConfig.FindProblems(config);
         var topicsKey = config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql;
@@ -57,7 +58,8 @@ public sealed class MqttSourceConnector : SourceConnector
         return System.Threading.Tasks.Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation)
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation)
     {
         var all = Subscription.FromConfig(_config);
         var count = all.Any(subscription => subscription.IsShared) ? max : Math.Min(max, all.Count);
@@ -66,7 +68,8 @@ public sealed class MqttSourceConnector : SourceConnector
 
     public override SourceTask CreateTask() => new MqttSourceTask();
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (offset is not null)
         {

@@ -11,7 +11,9 @@ internal sealed class MqttSourceTask : SourceTask
     private const string Subscribed = "subscribed";
     private const int MaxRecords = 1000;
 
-    /// <summary>Polls are short at first, because brokers send only a few messages and then wait for their acknowledgements.</summary>
+    /// <summary>
+    /// Polls are short at first, because brokers send only a few messages and then wait for their acknowledgements.
+    /// </summary>
     private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(500);
 
@@ -23,7 +25,8 @@ internal sealed class MqttSourceTask : SourceTask
     private Subscriber? _subscriber;
     private TimeSpan _wait = ShortestWait;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var task = GetIntSetting(MqttSourceConnector.Task, 0);
         var tasks = GetIntSetting(MqttSourceConnector.Tasks, 1);
@@ -33,7 +36,8 @@ internal sealed class MqttSourceTask : SourceTask
         _partition = new Dictionary<string, object?> { [Client] = broker.ClientId };
         List<string> filters = [.. _subscriptions.Select(subscription => subscription.Filter).Distinct()];
 
-        // The offset stores the subscriptions, so that unwanted ones can be removed: the broker keeps them with the session but cannot list them.
+        // The offset stores the subscriptions, so that unwanted ones can be removed: the broker keeps them with the
+        // session but cannot list them.
         var storedOffset = await context.FindOffsetAsync(_partition, cancellation);
         var prefix = $"{qos}\n";
         string[] previousFilters = [];
@@ -49,7 +53,9 @@ internal sealed class MqttSourceTask : SourceTask
         _subscriber.Start();
 
         int GetIntSetting(string name, int defaultValue) =>
-            config.Settings.GetValueOrDefault(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : defaultValue;
+            config.Settings.GetValueOrDefault(name) is { } text
+                ? int.Parse(text, CultureInfo.InvariantCulture)
+                : defaultValue;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
@@ -126,9 +132,12 @@ internal sealed class MqttSourceTask : SourceTask
             headers.Add(new Header("mqtt.correlation.data", Schema.Bytes, correlation));
         }
 
-        headers.AddRange((packet.UserProperties ?? []).Select(property => new Header(property.Name, Schema.String, property.ReadValueAsString())));
+        headers.AddRange(
+            (packet.UserProperties ?? [])
+                .Select(property => new Header(property.Name, Schema.String, property.ReadValueAsString())));
         return new SourceRecord(
-            _partition, _offset, Subscription.GetTargetTopic(_subscriptions, packet.Topic), Schema.Bytes, message.Payload, Schema.String, packet.Topic,
+            _partition, _offset, Subscription.GetTargetTopic(_subscriptions, packet.Topic), Schema.Bytes,
+            message.Payload, Schema.String, packet.Topic,
             Timestamp: message.Time)
         {
             Headers = headers

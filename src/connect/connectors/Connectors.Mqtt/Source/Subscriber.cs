@@ -7,10 +7,17 @@ namespace Milena.Connectors.Mqtt;
 
 /// <summary>Keeps a connection with its subscriptions, and reconnects when it is lost.</summary>
 /// <param name="wanted">Filters of topics.</param>
-/// <param name="subscribed">Filters that an earlier task has subscribed to: the broker may still have its session.</param>
+/// <param name="subscribed">
+/// Filters that an earlier task has subscribed to: the broker may still have its session.
+/// </param>
 /// <param name="reportFailure">Called with the reason for waiting, or with null when connected.</param>
 internal sealed class Subscriber(
-    Broker broker, IReadOnlyList<string> wanted, IReadOnlyList<string> subscribed, int qos, Inbox inbox, Action<string?> reportFailure) : IAsyncDisposable
+    Broker broker,
+    IReadOnlyList<string> wanted,
+    IReadOnlyList<string> subscribed,
+    int qos,
+    Inbox inbox,
+    Action<string?> reportFailure) : IAsyncDisposable
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
@@ -20,9 +27,10 @@ internal sealed class Subscriber(
     private Task _running = Task.CompletedTask;
     private volatile Exception? _failure;
 
-    public void Start() => _running = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
-        .Unless(error => error is not RetriableException, error => _failure = error)
-        .Start(async () => throw new RetriableException(await RunConnectionAsync()), _stopping.Token);
+    public void Start() =>
+        _running = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
+            .Unless(error => error is not RetriableException, error => _failure = error)
+            .Start(async () => throw new RetriableException(await RunConnectionAsync()), _stopping.Token);
 
     /// <exception cref="ConnectException">The broker refuses.</exception>
     public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
@@ -67,7 +75,8 @@ internal sealed class Subscriber(
     }
 
     /// <summary>
-    /// Subscribes only to filters that the session lacks: a repeated subscription would make the broker send all retained messages again.
+    /// Subscribes only to filters that the session lacks: a repeated subscription would make the broker send all
+    /// retained messages again.
     /// </summary>
     private async Task SubscribeAsync(IMqttClient client, bool isSessionPresent)
     {
@@ -81,10 +90,14 @@ internal sealed class Subscriber(
 
         if (wanted.Except(existing).ToList() is { Count: > 0 } missing)
         {
-            var result = await client.SubscribeAsync(new MqttClientSubscribeOptions { TopicFilters = [.. missing.Select(CreateTopicFilter)] }, timeout.Token);
-            if (result.Items.FirstOrDefault(item => item.ResultCode > MqttClientSubscribeResultCode.GrantedQoS2) is { } rejected)
+            var result = await client.SubscribeAsync(
+                new MqttClientSubscribeOptions { TopicFilters = [.. missing.Select(CreateTopicFilter)] },
+                timeout.Token);
+            if (result.Items.FirstOrDefault(item => item.ResultCode > MqttClientSubscribeResultCode.GrantedQoS2)
+                is { } rejected)
             {
-                throw new ConnectException($"{broker.Name} refuses the subscription to {rejected.TopicFilter.Topic}: {rejected.ResultCode}");
+                throw new ConnectException(
+                    $"{broker.Name} refuses the subscription to {rejected.TopicFilter.Topic}: {rejected.ResultCode}");
             }
         }
 
@@ -105,11 +118,12 @@ internal sealed class Subscriber(
         try
         {
             using var timeout = new CancellationTokenSource(CloseTimeout);
-            // Ping first: its response shows that the broker has processed the earlier acknowledgements, which the disconnect could otherwise
-            // overtake.
+            // Ping first: its response shows that the broker has processed the earlier acknowledgements, which the
+            // disconnect could otherwise overtake.
             await client.PingAsync(timeout.Token);
             await client.DisconnectAsync(
-                new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, timeout.Token);
+                new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval },
+                timeout.Token);
         }
         catch (Exception e)
             when (e is MQTTnet.Exceptions.MqttCommunicationException or OperationCanceledException

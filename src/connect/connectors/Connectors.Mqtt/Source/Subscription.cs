@@ -5,7 +5,8 @@ namespace Milena.Connectors.Mqtt;
 
 /// <summary>Messages that are wanted, and the topic that they go to.</summary>
 /// <param name="Filter">
-/// MQTT topics, with the wildcards + and #. <c>$share/GROUP/</c> before it divides the messages among the subscribers of the group.
+/// MQTT topics, with the wildcards + and #. <c>$share/GROUP/</c> before it divides the messages among the subscribers
+/// of the group.
 /// </param>
 /// <param name="Target"><c>$</c> makes a topic for each topic of MQTT.</param>
 internal sealed partial record Subscription(string Filter, string Target)
@@ -40,7 +41,8 @@ internal sealed partial record Subscription(string Filter, string Target)
             .. all.Where(subscription => !subscription.IsShared).Where((_, index) => index % tasks == task)];
 
     /// <summary>
-    /// The topic for a message. If no filter matches, as with broker-specific filters, the first subscription is used so that no message is lost.
+    /// The topic for a message. If no filter matches, as with broker-specific filters, the first subscription is used
+    /// so that no message is lost.
     /// </summary>
     public static string GetTargetTopic(IReadOnlyList<Subscription> all, string topic)
     {

@@ -3,10 +3,12 @@ using System.Runtime.CompilerServices;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the last record that it returned.
+/// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the
+/// last record that it returned.
 /// </summary>
 /// <param name="position">Where an earlier run has left off; null for the first one.</param>
-internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position)
+internal sealed class ChangeSource(
+    Server server, MySqlSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position)
     : IChangeSource
 {
     private readonly Envelope _envelope = new(settings);
@@ -20,7 +22,10 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
 
     public bool IsWithinChange => _stream is { IsWithinChange: true };
 
-    /// <summary>Whether changes are read. Never in a preview, which must not take the place of the connector among the server's replicas.</summary>
+    /// <summary>
+    /// Whether changes are read. Never in a preview, which must not take the place of the connector among the server's
+    /// replicas.
+    /// </summary>
     private bool HasChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
 
     private MissedChanges Missed => new(settings, context, forget: ForgetPosition);
@@ -80,7 +85,8 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         };
     }
 
-    private async IAsyncEnumerable<SourceRecord> ReadSnapshotAndChangesAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SourceRecord> ReadSnapshotAndChangesAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await server.OpenAsync(cancellation);
         var state = await ServerState.ReadAsync(session, cancellation);
@@ -95,7 +101,8 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         }
 
         var types = new ColumnTypes(settings, _warnings);
-        var history = new TableHistory(server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation), types);
+        var history = new TableHistory(
+            server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation), types);
         List<Statement> rewrites = [];
         if (NeedsSnapshot())
         {
@@ -110,9 +117,13 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
             }
 
             var snapshotTables = await snapshot.ListAsync(cancellation);
-            // The replay overwrites rows that DDL has converted or brought since, so an incremental snapshot reads those tables after it.
-            progress.Reset(snapshotTables.Where(table => !rewrites.Exists(statement => statement.Touches(table))).Select(ChunkSource.ToListedTable));
-            // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
+            // The replay overwrites rows that DDL has converted or brought since, so an incremental snapshot reads
+            // those tables after it.
+            progress.Reset(
+                snapshotTables.Where(table => !rewrites.Exists(statement => statement.Touches(table)))
+                    .Select(ChunkSource.ToListedTable));
+            // Store the position before the first row: after a crash, it tells from where the rows that have arrived
+            // must be followed.
             _position = next with { IsInSnapshot = true };
             yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
             await foreach (var record in snapshot.ReadAsync(snapshotTables, snapshotPoint, next, cancellation))
@@ -125,7 +136,9 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         }
         else if (HasChanges)
         {
-            _position = _position is null ? await state.FindEndAsync(session, cancellation) : _position with { IsInSnapshot = false };
+            _position = _position is null
+                ? await state.FindEndAsync(session, cancellation)
+                : _position with { IsInSnapshot = false };
             await history.LoadAsync(cancellation);
         }
 
@@ -140,14 +153,17 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         }
 
         _position = await CompletePositionAsync(session, state, _position!, cancellation);
-        await using var added = new AddedTables(server, session, state, settings, _envelope, context, progress, types, _position)
+        await using var added = new AddedTables(
+            server, session, state, settings, _envelope, context, progress, types, _position)
         {
             Rewrites = rewrites,
         };
         await added.StartAsync(cancellation);
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
-        _stream = new ChangeStream(settings, state, history, new StoredPrograms(session), added, _warnings, _envelope, _position);
-        var events = new XaTransactions(server, session).ResolveAsync(ReadLog(state, _position, settings.ServerId, cancellation), cancellation);
+        _stream = new ChangeStream(
+            settings, state, history, new StoredPrograms(session), added, _warnings, _envelope, _position);
+        var events = new XaTransactions(server, session)
+            .ResolveAsync(ReadLog(state, _position, settings.ServerId, cancellation), cancellation);
         await foreach (var record in _stream.ReadAsync(events, cancellation))
         {
             yield return record;
@@ -181,14 +197,16 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         return (start, []);
     }
 
-    private IAsyncEnumerable<LogEvent> ReadLog(ServerState state, Position from, uint serverId, CancellationToken cancellation)
+    private IAsyncEnumerable<LogEvent> ReadLog(
+        ServerState state, Position from, uint serverId, CancellationToken cancellation)
     {
         var gtids = from.Gtids is null ? null : GtidSet.Parse(from.Gtids, state.IsMariaDb);
         return LogReader.ReadAsync(server, from.Point, gtids, serverId, cancellation);
     }
 
     /// <summary>Adds what lets a later run recognize the position: its GTIDs, and the time of its file.</summary>
-    private async Task<Position> CompletePositionAsync(Session session, ServerState state, Position place, CancellationToken cancellation)
+    private async Task<Position> CompletePositionAsync(
+        Session session, ServerState state, Position place, CancellationToken cancellation)
     {
         place = await state.WithGtidsAsync(session, place, cancellation);
         if (place.FileCreated is not null || place.LogOf != state.Identity)
@@ -199,8 +217,12 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         return place with { FileCreated = await LogReader.FindCreatedAsync(server, place.Point.File, cancellation) };
     }
 
-    /// <remarks>After a reset, the server would skip the new transactions that have the GTIDs or the places of those that were read.</remarks>
-    private async Task<string?> FindGapAsync(Session session, ServerState state, Position from, CancellationToken cancellation)
+    /// <remarks>
+    /// After a reset, the server would skip the new transactions that have the GTIDs or the places of those that were
+    /// read.
+    /// </remarks>
+    private async Task<string?> FindGapAsync(
+        Session session, ServerState state, Position from, CancellationToken cancellation)
     {
         if (from.FileCreated is { } created && from.LogOf == state.Identity)
         {
@@ -232,8 +254,12 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         return await state.FindGapAsync(session, from, cancellation);
     }
 
-    /// <returns>The statements since a position that may have changed rows without logging them; null if the log does not continue there.</returns>
-    private async Task<List<Statement>?> FindRewritesAsync(Session session, ServerState state, Position from, CancellationToken cancellation)
+    /// <returns>
+    /// The statements since a position that may have changed rows without logging them; null if the log does not
+    /// continue there.
+    /// </returns>
+    private async Task<List<Statement>?> FindRewritesAsync(
+        Session session, ServerState state, Position from, CancellationToken cancellation)
     {
         try
         {

@@ -3,10 +3,18 @@ using System.Runtime.CompilerServices;
 namespace Milena.Connectors.MySql;
 
 /// <summary>Turns the events of the log into records.</summary>
-/// <param name="from">Where to continue. If a part of the next transaction was read, the server sends it again, and it is skipped.</param>
+/// <param name="from">
+/// Where to continue. If a part of the next transaction was read, the server sends it again, and it is skipped.
+/// </param>
 internal sealed class ChangeStream(
-    MySqlSettings settings, ServerState state, TableHistory history, StoredPrograms programs, AddedTables added, CaptureWarnings warnings,
-    Envelope envelope, Position from)
+    MySqlSettings settings,
+    ServerState state,
+    TableHistory history,
+    StoredPrograms programs,
+    AddedTables added,
+    CaptureWarnings warnings,
+    Envelope envelope,
+    Position from)
 {
     /// <summary>The tables of the transaction, by their ids; null for those that are not read.</summary>
     private readonly Dictionary<long, LoggedTable?> _tables = [];
@@ -20,7 +28,9 @@ internal sealed class ChangeStream(
     /// <summary>The position after the last record that was returned.</summary>
     public Position Position { get; private set; } = from;
 
-    /// <summary>The position after the last transaction; null while the next one is read. Another thread may ask.</summary>
+    /// <summary>
+    /// The position after the last transaction; null while the next one is read. Another thread may ask.
+    /// </summary>
     public Position? Rest => _idlePosition;
 
     /// <inheritdoc cref="IChangeSource.IsWithinChange"/>
@@ -28,7 +38,8 @@ internal sealed class ChangeStream(
 
     public bool HasEvents { get; private set; }
 
-    public async IAsyncEnumerable<SourceRecord> ReadAsync(IAsyncEnumerable<LogEvent> events, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<SourceRecord> ReadAsync(
+        IAsyncEnumerable<LogEvent> events, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await foreach (var logEvent in Ticks.AddAsync(events, () => added.Snapshot.Tick, cancellation))
         {
@@ -50,7 +61,8 @@ internal sealed class ChangeStream(
         }
     }
 
-    private async IAsyncEnumerable<SourceRecord> ReadEventAsync(LogEvent logEvent, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SourceRecord> ReadEventAsync(
+        LogEvent logEvent, [EnumeratorCancellation] CancellationToken cancellation)
     {
         HasEvents = true;
         var endsTransaction = logEvent.Type is EventType.Xid or EventType.XaPrepare;
@@ -62,7 +74,8 @@ internal sealed class ChangeStream(
                 yield return record;
             }
 
-            endsTransaction = statement.Kind is StatementKind.Commit or StatementKind.Rollback or StatementKind.CommitXa or StatementKind.RollbackXa
+            endsTransaction = statement.Kind is StatementKind.Commit or StatementKind.Rollback
+                or StatementKind.CommitXa or StatementKind.RollbackXa
                 || !_transaction!.HasBegun;
         }
         else if (RowsEvent.FindOperation(logEvent.Type) is not null)
@@ -84,7 +97,11 @@ internal sealed class ChangeStream(
                 _gtids = _gtids?.With(gtid);
             }
 
-            var next = new Position(logEvent.End, _gtids?.ToString(), state.Identity) { Time = logEvent.Time, FileCreated = _fileCreated };
+            var next = new Position(logEvent.End, _gtids?.ToString(), state.Identity)
+            {
+                Time = logEvent.Time,
+                FileCreated = _fileCreated,
+            };
             if (settings.HasTransactions && _transaction?.Records.End(next.ToOffset()) is { } end)
             {
                 yield return end;
@@ -118,11 +135,14 @@ internal sealed class ChangeStream(
                 BeginLogFile(logEvent);
                 break;
             case EventType.Incident:
-                throw new MissedChangesException($"the server has noted before {logEvent.End} that its log lacks changes");
+                throw new MissedChangesException(
+                    $"the server has noted before {logEvent.End} that its log lacks changes");
             case EventType.TaggedGtid:
-                throw new ConnectException($"The transaction at {logEvent.End} has a GTID with a tag, which is not supported.");
+                throw new ConnectException(
+                    $"The transaction at {logEvent.End} has a GTID with a tag, which is not supported.");
             case var type when !Enum.IsDefined(type) && !logEvent.IsIgnorable:
-                throw new ConnectException($"The event before {logEvent.End} has the type {(int)type}, which is not supported.");
+                throw new ConnectException(
+                    $"The event before {logEvent.End} has the type {(int)type}, which is not supported.");
         }
     }
 
@@ -184,7 +204,8 @@ internal sealed class ChangeStream(
             var table = await history.CaptureAsync(name, cancellation);
             transaction.CountRow(name);
             added.Snapshot.Apply(table, null, null);
-            var records = transaction.Records.Truncate(table, CreateSourceField(logEvent, table, 0), Position.ToOffset());
+            var records = transaction.Records.Truncate(
+                table, CreateSourceField(logEvent, table, 0), Position.ToOffset());
             foreach (var record in DeliverChange(records))
             {
                 yield return record;
@@ -212,7 +233,8 @@ internal sealed class ChangeStream(
         return settings.IsCaptured(name) ? name : null;
     }
 
-    private async Task CheckLoggedStatementAsync(Statement statement, BinlogPosition end, CancellationToken cancellation)
+    private async Task CheckLoggedStatementAsync(
+        Statement statement, BinlogPosition end, CancellationToken cancellation)
     {
         if (await programs.FindReachedAsync(statement, history.Names, cancellation) is { } reached)
         {
@@ -227,11 +249,13 @@ internal sealed class ChangeStream(
         }
     }
 
-    private async IAsyncEnumerable<SourceRecord> ReadRowsAsync(RowsEvent rows, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SourceRecord> ReadRowsAsync(
+        RowsEvent rows, [EnumeratorCancellation] CancellationToken cancellation)
     {
         if (_transaction is not { } transaction || !_tables.TryGetValue(rows.TableId, out var table))
         {
-            throw new MissedChangesException($"the offset is in the middle of a transaction: the rows before {rows.Event.End} have no table");
+            throw new MissedChangesException(
+                $"the offset is in the middle of a transaction: the rows before {rows.Event.End} have no table");
         }
 
         if (table is null)
@@ -273,16 +297,24 @@ internal sealed class ChangeStream(
         }
     }
 
-    /// <summary>Only the last record of a change carries the new offset, so a restart never skips the rest of a change.</summary>
+    /// <summary>
+    /// Only the last record of a change carries the new offset, so a restart never skips the rest of a change.
+    /// </summary>
     private IEnumerable<SourceRecord> DeliverChange(IReadOnlyList<SourceRecord> records)
     {
-        // The records of a repeated row are made and dropped, so that the later ones have their right places in the transaction.
+        // The records of a repeated row are made and dropped, so that the later ones have their right places in the
+        // transaction.
         if (_transaction!.IsRepeated)
         {
             yield break;
         }
 
-        var next = Position with { Transaction = _transaction.Id, Rows = _transaction.Rows, Time = _transaction.TimeUs / 1_000_000 };
+        var next = Position with
+        {
+            Transaction = _transaction.Id,
+            Rows = _transaction.Rows,
+            Time = _transaction.TimeUs / 1_000_000,
+        };
         for (var i = 0; i < records.Count; i++)
         {
             IsWithinChange = i < records.Count - 1;
@@ -296,7 +328,8 @@ internal sealed class ChangeStream(
     {
         var start = logEvent.End with { Position = logEvent.Start };
         var origin = new Origin(
-            Snapshot: "false", start, _transaction!.TimeUs, logEvent.ServerId, _transaction.Gtid, row, _transaction.Thread);
+            Snapshot: "false", start, _transaction!.TimeUs, logEvent.ServerId, _transaction.Gtid, row,
+            _transaction.Thread);
         return origin.ToSource(envelope, settings, table);
     }
 }

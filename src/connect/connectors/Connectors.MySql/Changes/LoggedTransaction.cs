@@ -41,7 +41,8 @@ internal sealed class LoggedTransaction
             Gtid = first.Type == EventType.Gtid ? $"{server}:{number}" : null;
             if (body.Rest.Length >= LogicalClockBytes + CommitTimeBytes)
             {
-                TimeUs = new ByteReader(body.Rest[LogicalClockBytes..]).ReadLittleEndian(CommitTimeBytes) & CommitTimeMask;
+                TimeUs = new ByteReader(body.Rest[LogicalClockBytes..]).ReadLittleEndian(CommitTimeBytes)
+                    & CommitTimeMask;
             }
         }
 
@@ -104,7 +105,8 @@ internal sealed class LoggedTransaction
                 break;
             case StatementKind.Rollback when _rowCount > 0:
             case StatementKind.RollbackToSavepoint when _rowCount > _savepoints.GetValueOrDefault(statement.LastName):
-                throw new MissedChangesException($"a rollback before {end} takes back rows that the log has, and that were delivered");
+                throw new MissedChangesException(
+                    $"a rollback before {end} takes back rows that the log has, and that were delivered");
         }
     }
 }

@@ -1,10 +1,18 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>The log position and time of a row, for the field <c>source</c> of its record.</summary>
-/// <param name="Snapshot">The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.</param>
+/// <param name="Snapshot">
+/// The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.
+/// </param>
 /// <param name="Row">Its index in its event.</param>
 internal sealed record Origin(
-    string Snapshot, BinlogPosition Point, long TimeUs, long ServerId = 0, string? Gtid = null, int Row = 0, long? Thread = null)
+    string Snapshot,
+    BinlogPosition Point,
+    long TimeUs,
+    long ServerId = 0,
+    string? Gtid = null,
+    int Row = 0,
+    long? Thread = null)
 {
     public static Schema CreateSchema(string connector) => Envelope.SourceSchemaOf(
         connector,

@@ -3,9 +3,14 @@ using System.Globalization;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>How far the log was read. Stored offsets have Debezium's form, so that each connector can continue where the other stopped.</summary>
+/// <summary>
+/// How far the log was read. Stored offsets have Debezium's form, so that each connector can continue where the other
+/// stopped.
+/// </summary>
 /// <param name="Point">The end of the last transaction that was read in full.</param>
-/// <param name="Gtids">All transactions up to there; null if the server has no GTIDs. If there are any, they count and not the point.</param>
+/// <param name="Gtids">
+/// All transactions up to there; null if the server has no GTIDs. If there are any, they count and not the point.
+/// </param>
 /// <param name="LogOf">The server whose file the point names; null in an offset of Debezium.</param>
 internal sealed record Position(BinlogPosition Point, string? Gtids, string? LogOf)
 {
@@ -18,7 +23,10 @@ internal sealed record Position(BinlogPosition Point, string? Gtids, string? Log
     private const string TransactionKey = "open_transaction";
     private const string RowsKey = "rows_of_transaction";
 
-    /// <summary>When the server created the point's file, in seconds since 1970. A reset log has the same names and GTIDs, but other times.</summary>
+    /// <summary>
+    /// When the server created the point's file, in seconds since 1970. A reset log has the same names and GTIDs, but
+    /// other times.
+    /// </summary>
     public long? FileCreated { get; init; }
 
     /// <summary>Whether rows of a snapshot still follow.</summary>
@@ -28,8 +36,8 @@ internal sealed record Position(BinlogPosition Point, string? Gtids, string? Log
     public string? Transaction { get; init; }
 
     /// <summary>
-    /// How many of its rows were read, for each table. Debezium counts events, but a replica cuts the same rows into other events. Tables are
-    /// counted apart, so that the counts stay true when the lists of tables change.
+    /// How many of its rows were read, for each table. Debezium counts events, but a replica cuts the same rows into
+    /// other events. Tables are counted apart, so that the counts stay true when the lists of tables change.
     /// </summary>
     public ImmutableDictionary<string, long> Rows { get; init; } = [];
 
@@ -46,21 +54,28 @@ internal sealed record Position(BinlogPosition Point, string? Gtids, string? Log
                 throw new ConnectException($"The offset needs {FileKey} and {PositionKey}.");
             }
 
-            return new Position(new BinlogPosition(file, uint.Parse(position, CultureInfo.InvariantCulture)), FindText(GtidsKey), FindText(LogOfKey))
+            return new Position(
+                new BinlogPosition(file, uint.Parse(position, CultureInfo.InvariantCulture)),
+                FindText(GtidsKey),
+                FindText(LogOfKey))
             {
                 IsInSnapshot = FindText(SnapshotKey)?.ToUpperInvariant() is "TRUE" or "INITIAL"
                     && offset.GetValueOrDefault("snapshot_completed") is not true,
-                FileCreated = FindText(CreatedKey) is { } created ? long.Parse(created, CultureInfo.InvariantCulture) : null,
+                FileCreated = FindText(CreatedKey) is { } created
+                    ? long.Parse(created, CultureInfo.InvariantCulture)
+                    : null,
                 Transaction = FindText(TransactionKey),
                 Rows = ParseRowCounts(FindText(RowsKey) ?? ""),
             };
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentException)
         {
-            throw new ConnectException($"The offset's {PositionKey}, {CreatedKey} or {RowsKey} is not valid: {e.Message}", e);
+            throw new ConnectException(
+                $"The offset's {PositionKey}, {CreatedKey} or {RowsKey} is not valid: {e.Message}", e);
         }
 
-        string? FindText(string key) => offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+        string? FindText(string key) =>
+            offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
     }
 
     public IReadOnlyDictionary<string, object?> ToOffset()

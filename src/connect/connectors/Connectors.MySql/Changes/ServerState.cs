@@ -48,13 +48,17 @@ internal sealed class ServerState
         {
             if (_variables.GetValueOrDefault(name, needed) != needed)
             {
-                throw new ConnectException($"The server has {name}={_variables[name]}. Reading its changes needs {name}='{needed}'.");
+                throw new ConnectException(
+                    $"The server has {name}={_variables[name]}. Reading its changes needs {name}='{needed}'.");
             }
         }
 
-        if (!HasVariable("log_slave_updates", "ON") && !HasVariable("log_replica_updates", "ON") && await IsReplicaAsync(session, cancellation))
+        if (!HasVariable("log_slave_updates", "ON")
+            && !HasVariable("log_replica_updates", "ON")
+            && await IsReplicaAsync(session, cancellation))
         {
-            throw new ConnectException("The server is a replica that does not log the changes of its primary. It needs log_slave_updates=ON.");
+            throw new ConnectException(
+                "The server is a replica that does not log the changes of its primary. It needs log_slave_updates=ON.");
         }
 
         var status = await QueryBinlogStatusAsync(session, cancellation);
@@ -71,7 +75,9 @@ internal sealed class ServerState
         }
     }
 
-    /// <summary>A table's name as events with rows have it. Where the server ignores case, a statement may spell it otherwise.</summary>
+    /// <summary>
+    /// A table's name as events with rows have it. Where the server ignores case, a statement may spell it otherwise.
+    /// </summary>
     public TableName NormalizeName(TableName written)
     {
         if (!HasVariable("lower_case_table_names", "1"))
@@ -95,7 +101,8 @@ internal sealed class ServerState
     {
         var status = (await session.QueryAsync("SHOW STATUS LIKE 'binlog_snapshot_%'", cancellation))
             .ToDictionary(row => row[0]!, row => row[1], StringComparer.OrdinalIgnoreCase);
-        return new Position(ParseBinlogPosition(status["binlog_snapshot_file"], status["binlog_snapshot_position"]), null, Identity);
+        return new Position(
+            ParseBinlogPosition(status["binlog_snapshot_file"], status["binlog_snapshot_position"]), null, Identity);
     }
 
     /// <summary>Adds the GTIDs to a file position, which only MariaDB can do. It reads the file up to there.</summary>
@@ -153,7 +160,8 @@ internal sealed class ServerState
         return rows[0][0];
     }
 
-    private static BinlogPosition ParseBinlogPosition(string? file, string? position) => new(file!, long.Parse(position!, CultureInfo.InvariantCulture));
+    private static BinlogPosition ParseBinlogPosition(string? file, string? position) =>
+        new(file!, long.Parse(position!, CultureInfo.InvariantCulture));
 
     private bool HasVariable(string name, string value) => _variables.GetValueOrDefault(name) == value;
 

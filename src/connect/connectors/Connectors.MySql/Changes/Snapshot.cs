@@ -5,20 +5,30 @@ namespace Milena.Connectors.MySql;
 /// <summary>Reads the existing rows as of one binlog position.</summary>
 /// <param name="session">A session that only the snapshot uses.</param>
 internal sealed class Snapshot(
-    Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, ISourceTaskContext context, ColumnTypes types)
+    Server server,
+    Session session,
+    ServerState state,
+    MySqlSettings settings,
+    Envelope envelope,
+    ISourceTaskContext context,
+    ColumnTypes types)
 {
     private const string Subject = "snapshot";
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
 
-    /// <summary>The statements that have changed tables since the snapshot began, up to <see cref="_scannedUpTo"/>.</summary>
+    /// <summary>
+    /// The statements that have changed tables since the snapshot began, up to <see cref="_scannedUpTo"/>.
+    /// </summary>
     private readonly List<(BinlogPosition End, Statement Statement)> _ddlSinceStart = [];
 
     /// <summary>Null if no changes follow, because then the user needs no right to read the log.</summary>
     private BinlogPosition? _scannedUpTo;
 
     /// <summary>Starts the transaction in which the rows are read.</summary>
-    /// <param name="hasChanges">Whether changes follow. Otherwise no place in the log is needed, and nothing is locked.</param>
+    /// <param name="hasChanges">
+    /// Whether changes follow. Otherwise no place in the log is needed, and nothing is locked.
+    /// </param>
     /// <returns>Where the changes after these rows begin.</returns>
     public async Task<Position> BeginAsync(bool hasChanges, CancellationToken cancellation)
     {
@@ -44,7 +54,8 @@ internal sealed class Snapshot(
         }
         else if (!state.HasGtids)
         {
-            throw new ConnectException($"{MySqlConfig.Locking}=none needs gtid_mode=ON: a transaction is in the log before a snapshot sees it.");
+            throw new ConnectException(
+                $"{MySqlConfig.Locking}=none needs gtid_mode=ON: a transaction is in the log before a snapshot sees it.");
         }
 
         var position = await state.FindEndAsync(lockSession, cancellation);
@@ -60,7 +71,10 @@ internal sealed class Snapshot(
     /// <param name="at">From <see cref="BeginAsync"/>.</param>
     /// <param name="next">Where the changes continue.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
-        List<TableName> tables, BinlogPosition at, Position next, [EnumeratorCancellation] CancellationToken cancellation)
+        List<TableName> tables,
+        BinlogPosition at,
+        Position next,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var snapshotOffset = (next with { IsInSnapshot = true }).ToOffset();
         await foreach (var row in SnapshotRow.MarkAsync(ReadRowsAsync(tables, cancellation), cancellation))
@@ -90,21 +104,23 @@ internal sealed class Snapshot(
     }
 
     /// <summary>
-    /// MariaDB logs the commit of an XA transaction before it shows the rows. A snapshot that begins in between would lack them, and so would the
-    /// changes after its place.
+    /// MariaDB logs the commit of an XA transaction before it shows the rows. A snapshot that begins in between would
+    /// lack them, and so would the changes after its place.
     /// </summary>
     private async Task<Position> BeginWithoutXaAsync(CancellationToken cancellation)
     {
         var before = await state.FindEndAsync(session, cancellation);
         if ((await session.QueryAsync("XA RECOVER", cancellation)).Count > 0)
         {
-            throw new RetriableException("The snapshot waits, because an XA transaction is prepared and has not ended. XA RECOVER lists it.");
+            throw new RetriableException(
+                "The snapshot waits, because an XA transaction is prepared and has not ended. XA RECOVER lists it.");
         }
 
         await session.QueryAsync(TableRows.Begin, cancellation);
         var snapshotPosition = await state.FindSnapshotAsync(session, cancellation);
         var commits = new List<(BinlogPosition End, Statement Statement)>();
-        await LogReader.ScanAsync(server, before.Point, snapshotPosition.Point, StatementKind.CommitXa, commits, cancellation);
+        await LogReader.ScanAsync(
+            server, before.Point, snapshotPosition.Point, StatementKind.CommitXa, commits, cancellation);
         if (commits.Count != 0)
         {
             throw new RetriableException("The snapshot begins again, because an XA transaction has just committed.");
@@ -114,22 +130,25 @@ internal sealed class Snapshot(
     }
 
     /// <summary>
-    /// The server hides later changes of rows from a snapshot, but not later names of tables. After a swap as gh-ost makes it, the name would give
-    /// the rows of the copy as it was when the snapshot began: unfinished.
+    /// The server hides later changes of rows from a snapshot, but not later names of tables. After a swap as gh-ost
+    /// makes it, the name would give the rows of the copy as it was when the snapshot began: unfinished.
     /// </summary>
     private async Task CheckNotRenamedAsync(TableName name, CancellationToken cancellation)
     {
         if (_scannedUpTo is { } from)
         {
             var end = await state.FindEndAsync(session, cancellation);
-            _scannedUpTo = await LogReader.ScanAsync(server, from, end.Point, StatementKind.Definition, _ddlSinceStart, cancellation);
+            _scannedUpTo = await LogReader.ScanAsync(
+                server, from, end.Point, StatementKind.Definition, _ddlSinceStart, cancellation);
             if (_ddlSinceStart.Exists(entry => entry.Statement.Renames && entry.Statement.Touches(name)))
             {
-                throw new RetriableException($"{name} was renamed or swapped during the snapshot. All rows are read again.");
+                throw new RetriableException(
+                    $"{name} was renamed or swapped during the snapshot. All rows are read again.");
             }
 
             // MySQL's catalog shows the columns as of the snapshot, but a query takes their names as they are now.
-            if (!state.IsMariaDb && _ddlSinceStart.Exists(entry => entry.Statement.ReplacesColumns && entry.Statement.Touches(name)))
+            if (!state.IsMariaDb
+                && _ddlSinceStart.Exists(entry => entry.Statement.ReplacesColumns && entry.Statement.Touches(name)))
             {
                 throw new RetriableException($"{name} was altered during the snapshot. All rows are read again.");
             }
@@ -144,21 +163,25 @@ internal sealed class Snapshot(
         {
             await lockSession.QueryAsync("FLUSH TABLES WITH READ LOCK", cancellation);
         }
-        catch (ServerException e) when (e.Code is ServerException.RightMissing or ServerException.AccessDenied && tables.Count > 0)
+        catch (ServerException e)
+            when (e.Code is ServerException.RightMissing or ServerException.AccessDenied && tables.Count > 0)
         {
             // Managed servers do not allow the global lock, so lock the tables.
-            await lockSession.QueryAsync($"LOCK TABLES {string.Join(", ", tables.Select(table => $"{table.Quoted} READ"))}", cancellation);
+            await lockSession.QueryAsync(
+                $"LOCK TABLES {string.Join(", ", tables.Select(table => $"{table.Quoted} READ"))}", cancellation);
         }
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(List<TableName> tables, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
+        List<TableName> tables, [EnumeratorCancellation] CancellationToken cancellation)
     {
         foreach (var (index, name) in tables.Index())
         {
             context.ReportStatus(Subject, $"Reads the rows of {name}, table {index + 1} of {tables.Count}.");
             // From here on the transaction keeps others from changing the table's columns.
             var definition = await _catalog.DescribeAsync(name, cancellation)
-                ?? throw new RetriableException($"{name} was dropped during the snapshot, or the user may not read it.");
+                ?? throw new RetriableException(
+                    $"{name} was dropped during the snapshot, or the user may not read it.");
             await CheckNotRenamedAsync(name, cancellation);
             var table = types.Capture(name, definition, settings.SourceSchema);
             await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, "", cancellation))

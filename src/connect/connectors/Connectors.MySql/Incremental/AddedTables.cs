@@ -1,6 +1,9 @@
 namespace Milena.Connectors.MySql;
 
-/// <summary>Runs the incremental snapshot beside one stream, and tells it what the log says about new, renamed and dropped tables.</summary>
+/// <summary>
+/// Runs the incremental snapshot beside one stream, and tells it what the log says about new, renamed and dropped
+/// tables.
+/// </summary>
 internal sealed class AddedTables : IAsyncDisposable
 {
     private readonly MySqlSettings _settings;
@@ -12,8 +15,15 @@ internal sealed class AddedTables : IAsyncDisposable
 
     /// <param name="session">That of the stream.</param>
     public AddedTables(
-        Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, IPluginContext context,
-        SnapshotProgress progress, ColumnTypes types, Position from)
+        Server server,
+        Session session,
+        ServerState state,
+        MySqlSettings settings,
+        Envelope envelope,
+        IPluginContext context,
+        SnapshotProgress progress,
+        ColumnTypes types,
+        Position from)
     {
         _settings = settings;
         _state = state;
@@ -27,12 +37,16 @@ internal sealed class AddedTables : IAsyncDisposable
 
     public Watermarks Watermarks { get; }
 
-    /// <summary>The statements ahead in the log that have converted rows. The log alone does not give the rows of their tables.</summary>
+    /// <summary>
+    /// The statements ahead in the log that have converted rows. The log alone does not give the rows of their tables.
+    /// </summary>
     public IReadOnlyList<Statement> Rewrites { get; init; } = [];
 
     public IncrementalSnapshot Snapshot { get; private set; }
 
-    /// <summary>Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.</summary>
+    /// <summary>
+    /// Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.
+    /// </summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
         if (_settings.HasIncrementalSnapshots)
@@ -42,8 +56,11 @@ internal sealed class AddedTables : IAsyncDisposable
     }
 
     /// <param name="known">The tables that may have existed before the statement.</param>
-    /// <returns>Whether the progress has changed. The next offset must have that, before it passes the statement.</returns>
-    public async Task<bool> TrackAsync(Statement definition, IReadOnlyCollection<TableName> known, CancellationToken cancellation)
+    /// <returns>
+    /// Whether the progress has changed. The next offset must have that, before it passes the statement.
+    /// </returns>
+    public async Task<bool> TrackAsync(
+        Statement definition, IReadOnlyCollection<TableName> known, CancellationToken cancellation)
     {
         Watermarks.OnDefinition(definition);
         var names = definition.Tables.Select(_state.NormalizeName).Where(_settings.IsCaptured).ToList();

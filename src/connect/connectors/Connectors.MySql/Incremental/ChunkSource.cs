@@ -3,18 +3,35 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Lists tables and reads their chunks for <see cref="IncrementalSnapshot"/>. It lives as long as one stream.</summary>
+/// <summary>
+/// Lists tables and reads their chunks for <see cref="IncrementalSnapshot"/>. It lives as long as one stream.
+/// </summary>
 internal sealed class ChunkSource(
-    Server server, ServerState state, MySqlSettings settings, Envelope envelope, SnapshotProgress progress, ColumnTypes types, Watermarks watermarks)
+    Server server,
+    ServerState state,
+    MySqlSettings settings,
+    Envelope envelope,
+    SnapshotProgress progress,
+    ColumnTypes types,
+    Watermarks watermarks)
     : IChunkSource, IAsyncDisposable
 {
-    /// <summary>Stands for the key of a table that cannot be described now. Reading it is delayed, and a later listing finds the key.</summary>
+    /// <summary>
+    /// Stands for the key of a table that cannot be described now. Reading it is delayed, and a later listing finds the
+    /// key.
+    /// </summary>
     private const string UnknownKey = "?";
 
-    /// <summary>Locks time out quickly, because streaming pauses while a chunk is read. The SQL mode allows invalid dates in keys.</summary>
-    private const string SessionSetupSql = "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES'";
+    /// <summary>
+    /// Locks time out quickly, because streaming pauses while a chunk is read. The SQL mode allows invalid dates in
+    /// keys.
+    /// </summary>
+    private const string SessionSetupSql =
+        "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES'";
 
-    /// <summary>Each DDL statement cancels the running listing. The delay keeps a series of them from opening a connection each.</summary>
+    /// <summary>
+    /// Each DDL statement cancels the running listing. The delay keeps a series of them from opening a connection each.
+    /// </summary>
     private static readonly TimeSpan ListDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<TableName, string?> _keyOrders = [];
@@ -23,12 +40,16 @@ internal sealed class ChunkSource(
     private readonly ConcurrentDictionary<TableName, bool> _hasLossyKey = [];
     private Session? _session;
 
-    /// <summary>The binary log announces new tables. Periodic listing finds the tables that a new privilege makes visible.</summary>
+    /// <summary>
+    /// The binary log announces new tables. Periodic listing finds the tables that a new privilege makes visible.
+    /// </summary>
     public TimeSpan ListInterval => TimeSpan.FromSeconds(30);
 
     public static ListedTable ToListedTable(TableName name) => new(name.Database, name.Name, Id: "");
 
-    /// <remarks>Waits until streaming reaches the listing's log position, so that the CREATE of each listed table has been seen.</remarks>
+    /// <remarks>
+    /// Waits until streaming reaches the listing's log position, so that the CREATE of each listed table has been seen.
+    /// </remarks>
     public async Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation)
     {
         await Task.Delay(ListDelay, cancellation);
@@ -53,7 +74,8 @@ internal sealed class ChunkSource(
         var tables = new List<ListedTable>();
         foreach (var name in await catalog.ListAsync(cancellation))
         {
-            var isPending = progress.Current?.Has(ToListedTable(name)) == false && settings.HasRows(name.Database, name.Name);
+            var isPending = progress.Current?.Has(ToListedTable(name)) == false
+                && settings.HasRows(name.Database, name.Name);
             var table = isPending ? await DescribeAsync(catalog, name, cancellation) : ToListedTable(name);
             tables.Add(table);
         }
@@ -78,7 +100,8 @@ internal sealed class ChunkSource(
         return ToListedTable(name) with { KeyOrder = _keyOrders[name] };
     }
 
-    public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<SnapshotRow> ReadAsync(
+        ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var isComplete = false;
         try
@@ -108,7 +131,8 @@ internal sealed class ChunkSource(
     }
 
     public Struct SourceOf(CapturedTable table) =>
-        new Origin(IncrementalSnapshot.Mark, watermarks.Position.Point, Envelope.NowUs).ToSource(envelope, settings, table);
+        new Origin(IncrementalSnapshot.Mark, watermarks.Position.Point, Envelope.NowUs)
+            .ToSource(envelope, settings, table);
 
     /// <summary>Closes the session. The next read opens another.</summary>
     public async ValueTask DisposeAsync()
@@ -132,13 +156,16 @@ internal sealed class ChunkSource(
         return _session;
     }
 
-    private async IAsyncEnumerable<SnapshotRow> QueryChunkAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> QueryChunkAsync(
+        ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var session = await GetOrOpenSessionAsync(cancellation);
         var name = new TableName(query.Table.Schema, query.Table.Name);
         await watermarks.BeginAsync(session, name, cancellation);
         var definition = await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation)
-            ?? throw new SnapshotDelayedException("the user lacks the privilege SELECT on the table, or it was dropped") { NeedsUser = true };
+            ?? throw new SnapshotDelayedException(
+                "the user lacks the privilege SELECT on the table, or it was dropped")
+            { NeedsUser = true };
         var order = FindKeyOrder(name, definition);
         if (order?.ToString() != query.Table.KeyOrder)
         {
@@ -148,11 +175,13 @@ internal sealed class ChunkSource(
         if (order is not null && (order.MayBeLossy(query.After) || order.MayBeLossy(query.UpTo)))
         {
             _hasLossyKey[name] = true;
-            throw new SnapshotDelayedException("a key may have bytes that are no letters, so the table will be read in one piece");
+            throw new SnapshotDelayedException(
+                "a key may have bytes that are no letters, so the table will be read in one piece");
         }
 
         var table = types.Capture(name, definition, settings.SourceSchema);
-        await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, order?.BuildClauses(query) ?? "", cancellation))
+        await foreach (var row in TableRows.ReadAsync(
+            session, table, definition.Columns, order?.BuildClauses(query) ?? "", cancellation))
         {
             yield return row;
         }
@@ -160,7 +189,8 @@ internal sealed class ChunkSource(
         await session.QueryAsync("COMMIT", cancellation);
     }
 
-    private KeyOrder? FindKeyOrder(TableName name, TableDefinition table) => _hasLossyKey.ContainsKey(name) ? null : KeyOrder.ForTable(table);
+    private KeyOrder? FindKeyOrder(TableName name, TableDefinition table) =>
+        _hasLossyKey.ContainsKey(name) ? null : KeyOrder.ForTable(table);
 
     private static async ValueTask<bool> MoveNextOrDelayAsync(IAsyncEnumerator<SnapshotRow> rows)
     {
@@ -168,7 +198,8 @@ internal sealed class ChunkSource(
         {
             return await rows.MoveNextAsync();
         }
-        catch (ServerException e) when (e.IsTransient || e.Code is ServerException.TableDenied or ServerException.ColumnDenied)
+        catch (ServerException e)
+            when (e.IsTransient || e.Code is ServerException.TableDenied or ServerException.ColumnDenied)
         {
             throw new SnapshotDelayedException(e.Message, e) { NeedsUser = !e.IsTransient };
         }

@@ -1,13 +1,18 @@
 namespace Milena.Connectors.MySql;
 
-/// <summary>Writes the SQL that pages through a table by its key. The server compares all keys, so its collations decide their order.</summary>
+/// <summary>
+/// Writes the SQL that pages through a table by its key. The server compares all keys, so its collations decide their
+/// order.
+/// </summary>
 internal sealed class KeyOrder
 {
     private readonly List<Column> _columns;
 
     private KeyOrder(List<Column> columns) => _columns = columns;
 
-    /// <returns>Null if the table has no key whose index gives the order, or whose values can be written back exactly.</returns>
+    /// <returns>
+    /// Null if the table has no key whose index gives the order, or whose values can be written back exactly.
+    /// </returns>
     public static KeyOrder? ForTable(TableDefinition table)
     {
         var columns = table.Key.Select(index => table.Columns[index]).ToList();
@@ -87,7 +92,8 @@ internal sealed class KeyOrder
     private string BuildColumnComparison(string?[] key, int index, string comparison) =>
         $"{Session.Quote(_columns[index].Name)} {comparison} {FormatLiteral(_columns[index], key[index])}";
 
-    private bool IsValidKey(string?[] key) => key.Length == _columns.Count && _columns.Zip(key, FormatLiteral).All(literal => literal is not null);
+    private bool IsValidKey(string?[] key) =>
+        key.Length == _columns.Count && _columns.Zip(key, FormatLiteral).All(literal => literal is not null);
 
     private static string? FormatLiteral(Column column, string? value)
     {

@@ -1,6 +1,9 @@
 namespace Milena.Connectors.MySql;
 
-/// <summary>Relates the queries of chunks to the stream of changes: how far the stream is, and whether a query sees all up to there.</summary>
+/// <summary>
+/// Relates the queries of chunks to the stream of changes: how far the stream is, and whether a query sees all up to
+/// there.
+/// </summary>
 /// <remarks>Both servers may send a commit before queries see it. Nothing is written to the database.</remarks>
 internal sealed class Watermarks(ServerState state, MySqlSettings settings, Position from)
 {
@@ -8,10 +11,14 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
 
     private readonly Lock _lock = new();
 
-    /// <summary>The key of each table's last change, where only the lock on that row tells whether its transaction has ended.</summary>
+    /// <summary>
+    /// The key of each table's last change, where only the lock on that row tells whether its transaction has ended.
+    /// </summary>
     private readonly Dictionary<TableName, string?[]> _lastKeys = [];
 
-    /// <summary>How far this server has sent its log. Unlike the position, it also passes what stands between transactions.</summary>
+    /// <summary>
+    /// How far this server has sent its log. Unlike the position, it also passes what stands between transactions.
+    /// </summary>
     private BinlogPosition? _sent = from.LogOf == state.Identity ? from.Point : null;
 
     /// <summary>The end of the last transaction.</summary>
@@ -37,7 +44,9 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
         }
     }
 
-    /// <param name="isXa">MariaDB's snapshots have their place in the log, but the commits of XA transactions do not keep to it.</param>
+    /// <param name="isXa">
+    /// MariaDB's snapshots have their place in the log, but the commits of XA transactions do not keep to it.
+    /// </param>
     public void TrackChange(CapturedTable table, string?[] values, bool isXa)
     {
         var needsRowLock = state.IsMariaDb ? isXa : Position.Gtids is null;
@@ -78,7 +87,8 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     public async Task BeginAsync(Session session, TableName table, CancellationToken cancellation)
     {
         await WaitForLastChangeAsync(session, table, cancellation);
-        var isVisible = state.IsMariaDb || await state.FindGapAsync(session, Position with { LogOf = null }, cancellation) is null;
+        var isVisible = state.IsMariaDb
+            || await state.FindGapAsync(session, Position with { LogOf = null }, cancellation) is null;
         await session.QueryAsync(TableRows.Begin, cancellation);
         if (state.IsMariaDb && _committed is { } end)
         {
@@ -92,7 +102,9 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
         }
     }
 
-    /// <summary>Locks one row for one statement. It holds no other lock meanwhile, so it cannot cause a deadlock.</summary>
+    /// <summary>
+    /// Locks one row for one statement. It holds no other lock meanwhile, so it cannot cause a deadlock.
+    /// </summary>
     private async Task WaitForLastChangeAsync(Session session, TableName name, CancellationToken cancellation)
     {
         if (!_lastKeys.TryGetValue(name, out var lastKey))

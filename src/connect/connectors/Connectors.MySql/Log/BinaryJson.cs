@@ -91,7 +91,8 @@ internal static class BinaryJson
         _ => sizeof(long),
     };
 
-    private static void WriteContainer(StringBuilder text, bool isObject, int width, ReadOnlyMemory<byte> data, int depth)
+    private static void WriteContainer(
+        StringBuilder text, bool isObject, int width, ReadOnlyMemory<byte> data, int depth)
     {
         // Bytes                Field
         // width                count
@@ -152,7 +153,9 @@ internal static class BinaryJson
         }
     }
 
-    /// <summary>The shortest digits. The server uses an exponent below 1e-15, and for whole numbers from 1e15 on.</summary>
+    /// <summary>
+    /// The shortest digits. The server uses an exponent below 1e-15, and for whole numbers from 1e15 on.
+    /// </summary>
     private static string FormatDouble(double value)
     {
         var parts = Math.Abs(value).ToString("R", CultureInfo.InvariantCulture).Split('E');

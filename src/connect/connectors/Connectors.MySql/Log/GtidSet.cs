@@ -3,7 +3,10 @@ using System.Globalization;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>The transactions that were read, by their global ids. Unlike a place in a file, it means the same on every server of a cluster.</summary>
+/// <summary>
+/// The transactions that were read, by their global ids. Unlike a place in a file, it means the same on every server of
+/// a cluster.
+/// </summary>
 internal abstract class GtidSet
 {
     /// <exception cref="ConnectException">The text is no set of this kind of server.</exception>
@@ -46,14 +49,21 @@ internal sealed class MariaDbGtids(ImmutableDictionary<long, (long Server, long 
         return new MariaDbGtids(_last.SetItem(ParseNumber(domain), (ParseNumber(server), ParseNumber(sequence))));
     }
 
-    /// <summary>Compares only the domains. The server checks the transactions, but it would ignore a domain that it does not know.</summary>
+    /// <summary>
+    /// Compares only the domains. The server checks the transactions, but it would ignore a domain that it does not
+    /// know.
+    /// </summary>
     public override bool Covers(GtidSet other) => ((MariaDbGtids)other)._last.Keys.All(_last.ContainsKey);
 
     public override string ToString() =>
-        string.Join(',', _last.OrderBy(pair => pair.Key).Select(pair => $"{pair.Key}-{pair.Value.Server}-{pair.Value.Sequence}"));
+        string.Join(
+            ',',
+            _last.OrderBy(pair => pair.Key).Select(pair => $"{pair.Key}-{pair.Value.Server}-{pair.Value.Sequence}"));
 }
 
-/// <summary>Ranges of transactions for each server that has written, as UUID:1-5:7. The ranges are sorted, and do not touch.</summary>
+/// <summary>
+/// Ranges of transactions for each server that has written, as UUID:1-5:7. The ranges are sorted, and do not touch.
+/// </summary>
 internal sealed class MySqlGtids(ImmutableDictionary<Guid, (long First, long Last)[]> ranges) : GtidSet
 {
     private readonly ImmutableDictionary<Guid, (long First, long Last)[]> _ranges = ranges;
@@ -62,7 +72,9 @@ internal sealed class MySqlGtids(ImmutableDictionary<Guid, (long First, long Las
     {
         var parts = gtid.Split(':');
         var server = Guid.Parse(parts[0]);
-        var added = parts.Skip(1).Select(part => part.Split('-')).Select(ends => (First: ParseNumber(ends[0]), Last: ParseNumber(ends[^1])));
+        var added = parts.Skip(1)
+            .Select(part => part.Split('-'))
+            .Select(ends => (First: ParseNumber(ends[0]), Last: ParseNumber(ends[^1])));
         var merged = new List<(long First, long Last)>();
         foreach (var range in _ranges.GetValueOrDefault(server, []).Concat(added).Order())
         {

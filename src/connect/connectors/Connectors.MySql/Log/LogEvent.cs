@@ -60,9 +60,18 @@ internal enum MariaDbGtidFlags
 /// <param name="Time">Seconds since 1970.</param>
 /// <param name="ServerId">The server on which the change was made.</param>
 /// <param name="Start">The position of the event in its file.</param>
-/// <param name="End">Where the next event starts. Events within a compressed transaction have the start and the end of the whole.</param>
+/// <param name="End">
+/// Where the next event starts. Events within a compressed transaction have the start and the end of the whole.
+/// </param>
 /// <param name="Body">What follows the header, without the checksum.</param>
-internal sealed record LogEvent(EventType Type, long Time, long ServerId, long Start, BinlogPosition End, bool IsIgnorable, ReadOnlyMemory<byte> Body)
+internal sealed record LogEvent(
+    EventType Type,
+    long Time,
+    long ServerId,
+    long Start,
+    BinlogPosition End,
+    bool IsIgnorable,
+    ReadOnlyMemory<byte> Body)
 {
     public bool IsStatement => Type is EventType.Query or EventType.CompressedQuery or EventType.ExecuteLoad;
 
@@ -70,10 +79,16 @@ internal sealed record LogEvent(EventType Type, long Time, long ServerId, long S
     public bool IsGtid => Type is EventType.Gtid or EventType.AnonymousGtid or EventType.MariaDbGtid;
 
     /// <summary>The flags follow the sequence number and the domain.</summary>
-    public bool HasMariaDbFlag(MariaDbGtidFlags flag) => Type == EventType.MariaDbGtid && ((MariaDbGtidFlags)Body.Span[12]).HasFlag(flag);
+    public bool HasMariaDbFlag(MariaDbGtidFlags flag) =>
+        Type == EventType.MariaDbGtid && ((MariaDbGtidFlags)Body.Span[12]).HasFlag(flag);
 
-    /// <summary>MariaDB's compressed data: a byte whose low three bits tell how many bytes the length has, the length, and the data.</summary>
-    /// <param name="isColumn">In a column, the first byte may also say "not compressed", or "without zlib's wrapper".</param>
+    /// <summary>
+    /// MariaDB's compressed data: a byte whose low three bits tell how many bytes the length has, the length, and the
+    /// data.
+    /// </summary>
+    /// <param name="isColumn">
+    /// In a column, the first byte may also say "not compressed", or "without zlib's wrapper".
+    /// </param>
     public static ReadOnlyMemory<byte> Inflate(ReadOnlyMemory<byte> data, bool isColumn = false)
     {
         const int LengthSizeMask = 0x07;
@@ -91,7 +106,8 @@ internal sealed record LogEvent(EventType Type, long Time, long ServerId, long S
         var length = reader.ReadBigEndian(header & LengthSizeMask);
         if ((header & AlgorithmMask) != Zlib || length > Packets.MaxBytes)
         {
-            throw new InvalidDataException($"Compressed data of the kind {header} with {length} bytes is not supported.");
+            throw new InvalidDataException(
+                $"Compressed data of the kind {header} with {length} bytes is not supported.");
         }
 
         var input = new MemoryStream(reader.Rest.ToArray());

@@ -5,7 +5,9 @@ using ZstdSharp;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Reads the binary log as a replica does. It checks checksums, follows the files, and unpacks compressed transactions.</summary>
+/// <summary>
+/// Reads the binary log as a replica does. It checks checksums, follows the files, and unpacks compressed transactions.
+/// </summary>
 internal static class LogReader
 {
     // The header of an event:
@@ -27,8 +29,8 @@ internal static class LogReader
     private const byte ThroughGtidFlag = 4;
 
     /// <summary>
-    /// The server sends a heartbeat after five idle seconds. "NONE" says that checksums are understood, and that the first event, which comes before
-    /// a file's description, has none. Capability 4 is MariaDB's GTIDs.
+    /// The server sends a heartbeat after five idle seconds. "NONE" says that checksums are understood, and that the
+    /// first event, which comes before a file's description, has none. Capability 4 is MariaDB's GTIDs.
     /// </summary>
     private const string SessionSetupSql = "SET @master_heartbeat_period = 5000000000, @source_heartbeat_period = 5000000000, "
         + "@master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4";
@@ -36,9 +38,15 @@ internal static class LogReader
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
 
     /// <param name="gtids">What to leave out; null to start at <paramref name="from"/>.</param>
-    /// <param name="serverId">Unique among the server's replicas. With 0, the sequence ends at the end of the log.</param>
+    /// <param name="serverId">
+    /// Unique among the server's replicas. With 0, the sequence ends at the end of the log.
+    /// </param>
     public static async IAsyncEnumerable<LogEvent> ReadAsync(
-        Server server, BinlogPosition from, GtidSet? gtids, uint serverId, [EnumeratorCancellation] CancellationToken cancellation)
+        Server server,
+        BinlogPosition from,
+        GtidSet? gtids,
+        uint serverId,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await server.OpenAsync(cancellation);
         var setup = gtids is MariaDbGtids ? $"{SessionSetupSql}, @slave_connect_state = '{gtids}'" : SessionSetupSql;
@@ -67,7 +75,8 @@ internal static class LogReader
 
             if (hasChecksums)
             {
-                if (Crc32.HashToUInt32(bytes.Span[..^ChecksumBytes]) != BitConverter.ToUInt32(bytes.Span[^ChecksumBytes..]))
+                if (Crc32.HashToUInt32(bytes.Span[..^ChecksumBytes])
+                    != BitConverter.ToUInt32(bytes.Span[^ChecksumBytes..]))
                 {
                     throw new InvalidDataException($"The event after {point} has a wrong checksum.");
                 }
@@ -115,7 +124,11 @@ internal static class LogReader
     /// <param name="found">Gets each of them with its end.</param>
     /// <returns>How far the log was read, which may be beyond <paramref name="to"/>.</returns>
     public static async Task<BinlogPosition> ScanAsync(
-        Server server, BinlogPosition from, BinlogPosition to, StatementKind kind, List<(BinlogPosition End, Statement Statement)> found,
+        Server server,
+        BinlogPosition from,
+        BinlogPosition to,
+        StatementKind kind,
+        List<(BinlogPosition End, Statement Statement)> found,
         CancellationToken cancellation)
     {
         if (!from.IsBefore(to))
@@ -162,7 +175,8 @@ internal static class LogReader
         ];
     }
 
-    private static async ValueTask<byte[]> ReadPacketAsync(Packets packets, CancellationTokenSource silence, CancellationToken cancellation)
+    private static async ValueTask<byte[]> ReadPacketAsync(
+        Packets packets, CancellationTokenSource silence, CancellationToken cancellation)
     {
         try
         {
@@ -198,7 +212,9 @@ internal static class LogReader
         return new LogEvent(type, time, serverId, end - size, last with { Position = end }, isIgnorable, reader.Rest);
     }
 
-    /// <summary>MySQL's compressed transaction: fields of type, length and value up to the type 0, and then the events.</summary>
+    /// <summary>
+    /// MySQL's compressed transaction: fields of type, length and value up to the type 0, and then the events.
+    /// </summary>
     private static IEnumerable<LogEvent> UnpackTransaction(LogEvent payload)
     {
         const int Compression = 2, Zstandard = 0, None = 255;
@@ -218,7 +234,8 @@ internal static class LogReader
         {
             Zstandard => new DecompressionStream(input),
             None => input,
-            _ => throw new InvalidDataException($"The transaction before {payload.End} has the unknown compression {compression}."),
+            _ => throw new InvalidDataException(
+                $"The transaction before {payload.End} has the unknown compression {compression}."),
         };
         var header = new byte[HeaderBytes];
         while (stream.ReadAtLeast(header, HeaderBytes, throwOnEndOfStream: false) == HeaderBytes)

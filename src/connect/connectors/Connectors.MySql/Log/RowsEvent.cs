@@ -13,7 +13,8 @@ internal sealed class RowsEvent(LogEvent logEvent)
     public static string? FindOperation(EventType type) => type switch
     {
         EventType.WriteRows or EventType.WriteRowsV1 or EventType.CompressedWriteRows => "c",
-        EventType.UpdateRows or EventType.UpdateRowsV1 or EventType.CompressedUpdateRows or EventType.PartialUpdateRows => "u",
+        EventType.UpdateRows or EventType.UpdateRowsV1 or EventType.CompressedUpdateRows
+            or EventType.PartialUpdateRows => "u",
         EventType.DeleteRows or EventType.DeleteRowsV1 or EventType.CompressedDeleteRows => "d",
         _ => null,
     };
@@ -45,7 +46,8 @@ internal sealed class RowsEvent(LogEvent logEvent)
 
         if (reader.ReadPackedInt() != table.Width)
         {
-            throw new InvalidDataException($"The rows before {logEvent.End} have other columns than their table {table.Name}.");
+            throw new InvalidDataException(
+                $"The rows before {logEvent.End} have other columns than their table {table.Name}.");
         }
 
         var imageCount = Operation == "u" ? 2 : 1;

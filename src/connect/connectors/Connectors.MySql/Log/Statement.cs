@@ -50,15 +50,16 @@ internal sealed partial class Statement
     public StatementKind Kind { get; }
 
     /// <summary>
-    /// The tables that it changes. A name of <c>*</c> stands for all of a database. For <see cref="StatementKind.Rows"/>, all names that may be
-    /// tables.
+    /// The tables that it changes. A name of <c>*</c> stands for all of a database. For
+    /// <see cref="StatementKind.Rows"/>, all names that may be tables.
     /// </summary>
     public IReadOnlyList<TableName> Tables { get; }
 
     /// <summary>Whether it may give the name of a table to other rows.</summary>
     public bool Renames => Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
 
-    public bool Creates => Kind == StatementKind.Definition && GetWord(0) == "CREATE" && GetWord(SkipWords(1, "OR", "REPLACE")) == "TABLE";
+    public bool Creates =>
+        Kind == StatementKind.Definition && GetWord(0) == "CREATE" && GetWord(SkipWords(1, "OR", "REPLACE")) == "TABLE";
 
     /// <summary>Whether it creates its table only if there is none. MySQL logs it in both cases.</summary>
     public bool MayFindTable => Creates && GetWord(2) == "IF";
@@ -68,17 +69,24 @@ internal sealed partial class Statement
 
     public bool Drops => Kind == StatementKind.Definition && GetWord(0) == "DROP" && GetWord(1) != "INDEX";
 
-    /// <summary>Whether a definition may remove, add or convert rows, or change their keys. The log has no rows for that.</summary>
+    /// <summary>
+    /// Whether a definition may remove, add or convert rows, or change their keys. The log has no rows for that.
+    /// </summary>
     public bool RewritesRows => Kind == StatementKind.Definition && GetWord(0) switch
     {
         "ALTER" => Renames
             || HasWord("DROP", "PARTITION")
             || HasAnyWord("IGNORE", "MODIFY", "CHANGE", "CONVERT", "PRIMARY", "TRUNCATE", "DISCARD", "IMPORT"),
         "CREATE" => HasWord("REPLACE", "TABLE"),
-        _ => Drops || Renames || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
+        _ => Drops
+            || Renames
+            || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
     };
 
-    /// <summary>Whether the statement is logged instead of its rows. Row-based logging writes <c>CREATE TABLE</c> without its query.</summary>
+    /// <summary>
+    /// Whether the statement is logged instead of its rows. Row-based logging writes <c>CREATE TABLE</c> without its
+    /// query.
+    /// </summary>
     public bool ReplacesRows => Kind == StatementKind.Rows || (Creates && HasQuery);
 
     /// <summary>The id in a statement of an XA transaction. Servers write it in one form, after two words.</summary>
@@ -109,15 +117,24 @@ internal sealed partial class Statement
         var mode = ReadSqlMode(reader.ReadBytes(variablesLength).Span);
         var database = reader.ReadString(nameLength + 1)[..^1];
         var text = logEvent.Type == EventType.CompressedQuery ? LogEvent.Inflate(reader.Rest) : reader.Rest;
-        return new Statement(Encoding.UTF8.GetString(text.Span), database, (mode & NoBackslashEscapes) == 0) { Thread = thread };
+        return new Statement(Encoding.UTF8.GetString(text.Span), database, (mode & NoBackslashEscapes) == 0)
+        {
+            Thread = thread,
+        };
     }
 
-    /// <summary>Case is ignored, as some servers do. A name that is not UTF-8 may be any name outside of ASCII.</summary>
+    /// <summary>
+    /// Case is ignored, as some servers do. A name that is not UTF-8 may be any name outside of ASCII.
+    /// </summary>
     public bool Touches(TableName table) =>
-        Tables.Any(name => CanMatchName(name.Database, table.Database) && (name.Name == "*" || CanMatchName(name.Name, table.Name)));
+        Tables.Any(
+            name => CanMatchName(name.Database, table.Database)
+                && (name.Name == "*" || CanMatchName(name.Name, table.Name)));
 
     /// <summary>Whether any of its words may be the name of this table or routine.</summary>
-    public bool Mentions(TableName name) => AllNames.Exists(written => CanMatchName(written.Database, name.Database) && CanMatchName(written.Name, name.Name));
+    public bool Mentions(TableName name) =>
+        AllNames.Exists(
+            written => CanMatchName(written.Database, name.Database) && CanMatchName(written.Name, name.Name));
 
     private bool HasQuery => HasWord("SELECT") || HasWord("VALUES", "(") || HasWord("VALUES", "ROW");
 
@@ -158,7 +175,8 @@ internal sealed partial class Statement
     }
 
     private static bool CanMatchName(string written, string name) =>
-        written.Equals(name, StringComparison.OrdinalIgnoreCase) || (written.Contains('\uFFFD', StringComparison.Ordinal) && !Ascii.IsValid(name));
+        written.Equals(name, StringComparison.OrdinalIgnoreCase)
+        || (written.Contains('\uFFFD', StringComparison.Ordinal) && !Ascii.IsValid(name));
 
     private (StatementKind, IReadOnlyList<TableName>) Classify()
     {
@@ -176,18 +194,27 @@ internal sealed partial class Statement
             ("ROLLBACK", _) => (StatementKind.Rollback, []),
             ("SAVEPOINT", _) => (StatementKind.Savepoint, []),
             ("TRUNCATE", _) => (StatementKind.Truncate, [ReadTableName(SkipWords(1, "TABLE"))]),
-            ("INSERT" or "REPLACE", _) => (StatementKind.Rows, [ReadTableName(SkipWords(1, "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO"))]),
+            ("INSERT" or "REPLACE", _) => (StatementKind.Rows,
+                [ReadTableName(SkipWords(1, "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO"))]),
             ("UPDATE" or "DELETE" or "LOAD" or "WITH" or "SELECT", _) => (StatementKind.Rows, AllNames),
             ("ANALYZE", not ("TABLE" or "TABLES" or "LOCAL" or "NO_WRITE_TO_BINLOG")) => (StatementKind.Rows, AllNames),
-            ("ALTER", "TABLE") when GetWord(_tokens.Count - 1) == "KEYS" && _tokens.Count <= nameIndex + 5 => (StatementKind.Other, []),
+            ("ALTER", "TABLE") when GetWord(_tokens.Count - 1) == "KEYS" && _tokens.Count <= nameIndex + 5 =>
+                (StatementKind.Other, []),
             // A second TABLE names the other side of an exchange or conversion of a partition.
             ("ALTER", "TABLE") =>
-                (StatementKind.Definition, [ReadTableName(nameIndex), .. FindNamesAfter("RENAME", "TO", "AS", "="), .. FindNamesAfter("TABLE").Skip(1)]),
+                (StatementKind.Definition,
+                    [
+                        ReadTableName(nameIndex),
+                        .. FindNamesAfter("RENAME", "TO", "AS", "="),
+                        .. FindNamesAfter("TABLE").Skip(1),
+                    ]),
             ("CREATE", "TABLE") => (StatementKind.Definition, [ReadTableName(nameIndex)]),
-            ("DROP" or "RENAME", "TABLE" or "TABLES") => (StatementKind.Definition, [ReadTableName(nameIndex), .. FindNamesAfter(","), .. FindNamesAfter("TO")]),
+            ("DROP" or "RENAME", "TABLE" or "TABLES") =>
+                (StatementKind.Definition, [ReadTableName(nameIndex), .. FindNamesAfter(","), .. FindNamesAfter("TO")]),
             ("DROP", "INDEX") => (StatementKind.Definition, [.. FindNamesAfter("ON")]),
             // A unique index may become the key, and an index on an expression adds a hidden column.
-            ("CREATE", "INDEX") when GetWord(objectTypeIndex - 1) == "UNIQUE" || HasWord("(", "(") || HasWord(",", "(") =>
+            ("CREATE", "INDEX")
+                when GetWord(objectTypeIndex - 1) == "UNIQUE" || HasWord("(", "(") || HasWord(",", "(") =>
                 (StatementKind.Definition, [.. FindNamesAfter("ON")]),
             ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [new TableName(GetText(nameIndex), "*")]),
             _ => (StatementKind.Other, []),
@@ -203,20 +230,28 @@ internal sealed partial class Statement
 
     private string GetText(int index) => index < _tokens.Count ? _tokens[index].Text : "";
 
-    private int SkipWords(int index, params string[] words) => words.Contains(GetWord(index)) ? SkipWords(index + 1, words) : index;
+    private int SkipWords(int index, params string[] words) =>
+        words.Contains(GetWord(index)) ? SkipWords(index + 1, words) : index;
 
     private TableName ReadTableName(int index)
     {
         var isQualified = GetWord(index + 1) == ".";
-        return isQualified ? new TableName(GetText(index), GetText(index + 2)) : new TableName(_database, GetText(index));
+        return isQualified
+            ? new TableName(GetText(index), GetText(index + 2))
+            : new TableName(_database, GetText(index));
     }
 
     private IEnumerable<TableName> FindNamesAfter(string word, params string[] skipped) =>
-        Enumerable.Range(0, _tokens.Count).Where(i => GetWord(i) == word && GetWord(i + 1) is not ("COLUMN" or "INDEX" or "KEY"))
+        Enumerable.Range(0, _tokens.Count)
+            .Where(i => GetWord(i) == word && GetWord(i + 1) is not ("COLUMN" or "INDEX" or "KEY"))
             .Select(i => ReadTableName(SkipWords(i + 1, skipped)));
 
-    /// <summary>Comments and strings are skipped. The server executes the content of <c>/*! */</c>, so only its delimiters are skipped.</summary>
-    private const string Common = @"(?<skip>/\*M?!\d*|\*/|/\*.*?\*/|(?:\#|--\s)[^\n]*)|`(?:[^`]|``)*`|[\w$\u0080-\uFFFF]+";
+    /// <summary>
+    /// Comments and strings are skipped. The server executes the content of <c>/*! */</c>, so only its delimiters are
+    /// skipped.
+    /// </summary>
+    private const string Common =
+        @"(?<skip>/\*M?!\d*|\*/|/\*.*?\*/|(?:\#|--\s)[^\n]*)|`(?:[^`]|``)*`|[\w$\u0080-\uFFFF]+";
 
     [GeneratedRegex(Common + """|(?<skip>'(?>[^'\\]+|\\.)*')|"(?>[^"\\]+|\\.|"")*"|\S""", RegexOptions.Singleline)]
     private static partial Regex Tokens();

@@ -13,14 +13,15 @@ internal static class StoredValues
     private static ReadOnlySpan<byte> BytesOfDigits => [0, 1, 1, 2, 2, 3, 3, 4, 4, 4];
 
     /// <summary>
-    /// Groups of nine digits, big-endian, with the shorter groups at both ends. The first bit is set for positive numbers, and negative ones have
-    /// all bits inverted.
+    /// Groups of nine digits, big-endian, with the shorter groups at both ends. The first bit is set for positive
+    /// numbers, and negative ones have all bits inverted.
     /// </summary>
     public static string ReadDecimal(ByteReader reader, int precision, int scale)
     {
         var integerDigits = precision - scale;
         var fullGroups = (integerDigits / DigitsPerGroup) + (scale / DigitsPerGroup);
-        int[] groups = [integerDigits % DigitsPerGroup, .. Enumerable.Repeat(DigitsPerGroup, fullGroups), scale % DigitsPerGroup];
+        int[] groups =
+            [integerDigits % DigitsPerGroup, .. Enumerable.Repeat(DigitsPerGroup, fullGroups), scale % DigitsPerGroup];
         var bytes = reader.ReadBytes(groups.Sum(digits => BytesOfDigits[digits])).ToArray();
         var isNegative = (bytes[0] & SignBit) == 0;
         bytes[0] ^= SignBit;
@@ -28,7 +29,10 @@ internal static class StoredValues
         var text = new StringBuilder();
         foreach (var digits in groups.Where(digits => digits > 0))
         {
-            text.Append(magnitude.ReadBigEndian(BytesOfDigits[digits]).ToString(CultureInfo.InvariantCulture).PadLeft(digits, '0'));
+            text.Append(
+                magnitude.ReadBigEndian(BytesOfDigits[digits])
+                    .ToString(CultureInfo.InvariantCulture)
+                    .PadLeft(digits, '0'));
         }
 
         var digitsBefore = text.ToString(0, integerDigits).TrimStart('0').PadLeft(1, '0');
@@ -115,5 +119,6 @@ internal static class StoredValues
         _ => fraction,
     };
 
-    private static string FormatFraction(long micros, int digits) => digits == 0 ? "" : $".{micros:000000}"[..(digits + 1)];
+    private static string FormatFraction(long micros, int digits) =>
+        digits == 0 ? "" : $".{micros:000000}"[..(digits + 1)];
 }

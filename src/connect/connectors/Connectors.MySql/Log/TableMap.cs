@@ -1,17 +1,23 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>How a column is stored in the log.</summary>
-/// <param name="Kind">Texts and bytes are both <see cref="ColumnKind.Binary"/> here: only a character set tells them apart.</param>
-/// <param name="Size">The bytes of the value, or of its length; for decimals, times and bits as <see cref="Column.Length"/>.</param>
+/// <param name="Kind">
+/// Texts and bytes are both <see cref="ColumnKind.Binary"/> here: only a character set tells them apart.
+/// </param>
+/// <param name="Size">
+/// The bytes of the value, or of its length; for decimals, times and bits as <see cref="Column.Length"/>.
+/// </param>
 /// <param name="Padded">The bytes of a CHAR or BINARY column, whose padding the log leaves out.</param>
-internal sealed record StoredColumn(ColumnKind Kind, int Size = 0, int Scale = 0, int Padded = 0, bool IsCompressed = false)
+internal sealed record StoredColumn(
+    ColumnKind Kind, int Size = 0, int Scale = 0, int Padded = 0, bool IsCompressed = false)
 {
     public bool IsOptional { get; init; }
 }
 
 /// <summary>
-/// The event that describes a table before its rows. It always has the stored types. With <c>binlog_row_metadata=FULL</c> it also has the names,
-/// signs, character sets, labels and the key, as they were when the rows were changed.
+/// The event that describes a table before its rows. It always has the stored types. With
+/// <c>binlog_row_metadata=FULL</c> it also has the names, signs, character sets, labels and the key, as they were when
+/// the rows were changed.
 /// </summary>
 internal sealed class TableMap
 {
@@ -98,7 +104,10 @@ internal sealed class TableMap
         return new TableName(database, table);
     }
 
-    /// <summary>The table's definition, if <see cref="HasNames"/>. Each part lists only the columns of the types that it concerns.</summary>
+    /// <summary>
+    /// The table's definition, if <see cref="HasNames"/>. Each part lists only the columns of the types that it
+    /// concerns.
+    /// </summary>
     public async Task<TableDefinition> DefineAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
     {
         var names = OpenPart(Part.Names);
@@ -112,7 +121,11 @@ internal sealed class TableMap
         var numericIndex = 0;
         foreach (var stored in Stored)
         {
-            var column = new Column(names.ReadString(names.ReadPackedInt()), stored.Kind, stored.IsOptional) { Length = stored.Size, Scale = stored.Scale };
+            var column = new Column(names.ReadString(names.ReadPackedInt()), stored.Kind, stored.IsOptional)
+            {
+                Length = stored.Size,
+                Scale = stored.Scale,
+            };
             switch (stored.Kind)
             {
                 case <= ColumnKind.Year:
@@ -190,7 +203,8 @@ internal sealed class TableMap
     }
 
     /// <summary>
-    /// Gives the collation of one column after the other. The server lists all, or the usual one and then pairs of index and exception.
+    /// Gives the collation of one column after the other. The server lists all, or the usual one and then pairs of
+    /// index and exception.
     /// </summary>
     private Func<int> CreateCollationReader(Part defaultPart, Part perColumnPart)
     {
@@ -222,7 +236,8 @@ internal sealed class TableMap
         WireType.DateTime2 => new(ColumnKind.DateTime, details.ReadByte()),
         WireType.Time2 => new(ColumnKind.Time, details.ReadByte()),
         WireType.Varchar => new(ColumnKind.Binary, GetLengthBytes(details.ReadLittleEndian(2))),
-        WireType.CompressedVarchar => new(ColumnKind.Binary, GetLengthBytes(details.ReadLittleEndian(2)), IsCompressed: true),
+        WireType.CompressedVarchar =>
+            new(ColumnKind.Binary, GetLengthBytes(details.ReadLittleEndian(2)), IsCompressed: true),
         WireType.Blob => new(ColumnKind.Binary, details.ReadByte()),
         WireType.CompressedBlob => new(ColumnKind.Binary, details.ReadByte(), IsCompressed: true),
         WireType.String => ReadFixed(type: details.ReadByte(), size: details.ReadByte()),
@@ -237,7 +252,10 @@ internal sealed class TableMap
 
     private static int GetLengthBytes(long maxLength) => maxLength > byte.MaxValue ? 2 : 1;
 
-    /// <summary>The hidden column of MySQL's multi-valued index is stored as JSON. The type of its elements follows, with their details.</summary>
+    /// <summary>
+    /// The hidden column of MySQL's multi-valued index is stored as JSON. The type of its elements follows, with their
+    /// details.
+    /// </summary>
     private static StoredColumn ReadArray(ByteReader details)
     {
         var elementDetailBytes = (WireType)details.ReadByte() switch
@@ -251,7 +269,10 @@ internal sealed class TableMap
         return new(ColumnKind.Json, 4);
     }
 
-    /// <summary>ENUM, SET and CHAR share one type. The first byte tells them apart, and two of its bits extend the length, inverted.</summary>
+    /// <summary>
+    /// ENUM, SET and CHAR share one type. The first byte tells them apart, and two of its bits extend the length,
+    /// inverted.
+    /// </summary>
     private static StoredColumn ReadFixed(byte type, byte size)
     {
         var bytes = size | (((type & 0x30) ^ 0x30) << 4);

@@ -3,17 +3,23 @@ using System.Runtime.CompilerServices;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Moves the changes of XA transactions from their prepare, where the log has them, to their commit. Those of a rollback are left out.
+/// Moves the changes of XA transactions from their prepare, where the log has them, to their commit. Those of a
+/// rollback are left out.
 /// </summary>
-/// <remarks>Offsets hold nothing of this. A prepare from before the offset is searched in the log when its commit arrives.</remarks>
+/// <remarks>
+/// Offsets hold nothing of this. A prepare from before the offset is searched in the log when its commit arrives.
+/// </remarks>
 internal sealed class XaTransactions(Server server, Session session)
 {
-    /// <summary>The changes of prepared transactions are kept up to this size in all. The others are read again at their commit.</summary>
+    /// <summary>
+    /// The changes of prepared transactions are kept up to this size in all. The others are read again at their commit.
+    /// </summary>
     private const int MaxBufferedBytes = 8 << 20;
 
     private readonly Dictionary<string, Prepared> _prepared = [];
 
-    public async IAsyncEnumerable<LogEvent> ResolveAsync(IAsyncEnumerable<LogEvent> events, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<LogEvent> ResolveAsync(
+        IAsyncEnumerable<LogEvent> events, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var tracker = new Tracker(_prepared, MaxBufferedBytes);
         await foreach (var logEvent in events.WithCancellation(cancellation))
@@ -21,9 +27,11 @@ internal sealed class XaTransactions(Server server, Session session)
             var isHeldBack = tracker.Track(logEvent, out var committedXid);
             if (committedXid is not null)
             {
-                var prepared = _prepared.GetValueOrDefault(committedXid) ?? await FindPrepareInLogAsync(committedXid, logEvent.End, cancellation);
+                var prepared = _prepared.GetValueOrDefault(committedXid)
+                    ?? await FindPrepareInLogAsync(committedXid, logEvent.End, cancellation);
                 _prepared.Remove(committedXid);
-                await foreach (var change in prepared.Events?.ToAsyncEnumerable() ?? RereadPreparedEventsAsync(prepared.Start, cancellation))
+                await foreach (var change in prepared.Events?.ToAsyncEnumerable()
+                    ?? RereadPreparedEventsAsync(prepared.Start, cancellation))
                 {
                     yield return change;
                 }
@@ -36,7 +44,8 @@ internal sealed class XaTransactions(Server server, Session session)
         }
     }
 
-    private async IAsyncEnumerable<LogEvent> RereadPreparedEventsAsync(BinlogPosition start, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<LogEvent> RereadPreparedEventsAsync(
+        BinlogPosition start, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var eventsAfterGtid = LogReader.ReadAsync(server, start, gtids: null, serverId: 0, cancellation)
             .SkipWhile(logEvent => !logEvent.IsGtid)
@@ -54,8 +63,11 @@ internal sealed class XaTransactions(Server server, Session session)
         throw new IOException($"The server has stopped sending the XA transaction at {start}.");
     }
 
-    /// <summary>Reads the files, newest first. It notes all open transactions that it passes, so their commits need no search.</summary>
-    private async Task<Prepared> FindPrepareInLogAsync(string xid, BinlogPosition commit, CancellationToken cancellation)
+    /// <summary>
+    /// Reads the files, newest first. It notes all open transactions that it passes, so their commits need no search.
+    /// </summary>
+    private async Task<Prepared> FindPrepareInLogAsync(
+        string xid, BinlogPosition commit, CancellationToken cancellation)
     {
         var files = await session.QueryAsync("SHOW BINARY LOGS", cancellation);
         var fileStarts = files.Select(row => new BinlogPosition(row[0]!, 4)).Where(start => start.IsBefore(commit));
@@ -82,7 +94,8 @@ internal sealed class XaTransactions(Server server, Session session)
             }
         }
 
-        throw new MissedChangesException($"the XA transaction {xid} commits before {commit}, and the server has purged the log with its changes");
+        throw new MissedChangesException(
+            $"the XA transaction {xid} commits before {commit}, and the server has purged the log with its changes");
     }
 
     private sealed class Prepared(BinlogPosition start)
@@ -103,7 +116,9 @@ internal sealed class XaTransactions(Server server, Session session)
         private string _xid = "";
         private long _freeBytes;
 
-        /// <param name="committedXid">The transaction that this event commits. The caller removes it from the table.</param>
+        /// <param name="committedXid">
+        /// The transaction that this event commits. The caller removes it from the table.
+        /// </param>
         /// <returns>Whether the event is part of a prepare.</returns>
         public bool Track(LogEvent logEvent, out string? committedXid)
         {

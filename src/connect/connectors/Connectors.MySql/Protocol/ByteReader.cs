@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Reads the numbers and strings of MySQL's protocol. Reading past the end throws <see cref="InvalidDataException"/>.</summary>
+/// <summary>
+/// Reads the numbers and strings of MySQL's protocol. Reading past the end throws <see cref="InvalidDataException"/>.
+/// </summary>
 internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
 {
     public ReadOnlyMemory<byte> Rest { get; private set; } = bytes;

@@ -4,7 +4,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Whether connections use TLS, and which certificates count. The modes have the names of both of Debezium's connectors.</summary>
+/// <summary>
+/// Whether connections use TLS, and which certificates count. The modes have the names of both of Debezium's
+/// connectors.
+/// </summary>
 internal sealed class Encryption
 {
     /// <exception cref="ConfigException">A file with certificates cannot be read.</exception>
@@ -27,7 +30,11 @@ internal sealed class Encryption
         if (LoadCertificates(config, MySqlConfig.TrustStore, MySqlConfig.TrustSecret) is { } roots)
         {
             Options.CertificateChainPolicy =
-                new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+                new X509ChainPolicy
+                {
+                    TrustMode = X509ChainTrustMode.CustomRootTrust,
+                    RevocationMode = X509RevocationMode.NoCheck,
+                };
             Options.CertificateChainPolicy.CustomTrustStore.AddRange(roots);
         }
 
@@ -56,11 +63,14 @@ internal sealed class Encryption
         {
             var certificates = new X509Certificate2Collection();
             certificates.ImportFromPemFile(path);
-            return certificates.Count > 0 ? certificates : X509CertificateLoader.LoadPkcs12CollectionFromFile(path, config.Find(secret));
+            return certificates.Count > 0
+                ? certificates
+                : X509CertificateLoader.LoadPkcs12CollectionFromFile(path, config.Find(secret));
         }
         catch (Exception e) when (e is CryptographicException or IOException or UnauthorizedAccessException)
         {
-            throw new ConfigException($"{setting} cannot be read as PEM or PKCS #12; keytool -importkeystore converts JKS. {e.Message}", e);
+            throw new ConfigException(
+                $"{setting} cannot be read as PEM or PKCS #12; keytool -importkeystore converts JKS. {e.Message}", e);
         }
     }
 }

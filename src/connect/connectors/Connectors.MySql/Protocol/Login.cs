@@ -4,13 +4,18 @@ using System.Text;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>The handshake of a connection: TLS, and the password by <c>mysql_native_password</c> or <c>caching_sha2_password</c>.</summary>
+/// <summary>
+/// The handshake of a connection: TLS, and the password by <c>mysql_native_password</c> or
+/// <c>caching_sha2_password</c>.
+/// </summary>
 internal sealed class Login(string user, string password, Encryption encryption)
 {
     private const string Native = "mysql_native_password";
     private const string Sha2 = "caching_sha2_password";
 
-    /// <summary>Long passwords, protocol 4.1, transactions, responses with a length, and plug-ins for logins. No local files.</summary>
+    /// <summary>
+    /// Long passwords, protocol 4.1, transactions, responses with a length, and plug-ins for logins. No local files.
+    /// </summary>
     private const int Capabilities = 0x1 | 0x200 | 0x2000 | 0x8000 | 0x80000;
     private const int Tls = 0x800;
     private const byte Utf8Mb4 = 45;
@@ -47,7 +52,8 @@ internal sealed class Login(string user, string password, Encryption encryption)
         }
 
         var proof = ScramblePassword(plugin, nonce);
-        byte[] handshake = [.. head, .. EncodeNullTerminated(user), (byte)proof.Length, .. proof, .. EncodeNullTerminated(plugin)];
+        byte[] handshake =
+            [.. head, .. EncodeNullTerminated(user), (byte)proof.Length, .. proof, .. EncodeNullTerminated(plugin)];
         await packets.SendAsync(handshake, cancellation);
         await CompleteAuthenticationAsync(packets, nonce, cancellation);
     }
@@ -107,7 +113,8 @@ internal sealed class Login(string user, string password, Encryption encryption)
 
     private static byte[] EncodeNullTerminated(string text) => [.. Encoding.UTF8.GetBytes(text), 0];
 
-    private static byte[] Xor(byte[] bytes, byte[] key) => [.. bytes.Select((value, i) => (byte)(value ^ key[i % key.Length]))];
+    private static byte[] Xor(byte[] bytes, byte[] key) =>
+        [.. bytes.Select((value, i) => (byte)(value ^ key[i % key.Length]))];
 
     [SuppressMessage("Security", "CA5350", Justification = "The protocol prescribes SHA-1 for mysql_native_password.")]
     private byte[] ScramblePassword(string plugin, byte[] nonce)

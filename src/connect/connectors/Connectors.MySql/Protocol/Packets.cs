@@ -3,7 +3,8 @@ using System.Net.Security;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// The packets of one connection: three bytes of length, a sequence number, and the payload. A full packet is continued by the next.
+/// The packets of one connection: three bytes of length, a sequence number, and the payload. A full packet is continued
+/// by the next.
 /// </summary>
 internal sealed class Packets(Stream stream) : IAsyncDisposable
 {
@@ -29,7 +30,9 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
         await encrypted.AuthenticateAsClientAsync(options, cancellation);
     }
 
-    /// <summary>Turns on read buffering. Call it only after login, so that buffered plain bytes are never treated as encrypted.</summary>
+    /// <summary>
+    /// Turns on read buffering. Call it only after login, so that buffered plain bytes are never treated as encrypted.
+    /// </summary>
     public void EnableReadBuffer() => _input = new BufferedStream(_stream, 1 << 16);
 
     /// <exception cref="ServerException">The packet is an error.</exception>
@@ -74,7 +77,8 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
         do
         {
             length = Math.Min(payload.Length, FullPacketBytes);
-            byte[] packet = [(byte)length, (byte)(length >> 8), (byte)(length >> 16), _sequence++, .. payload.Span[..length]];
+            byte[] packet =
+                [(byte)length, (byte)(length >> 8), (byte)(length >> 16), _sequence++, .. payload.Span[..length]];
             await _stream.WriteAsync(packet, cancellation);
             payload = payload[length..];
         }

@@ -4,20 +4,26 @@ using Milena.Platform;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Opens connections to the server, with a session that writes values in the same way on every server.</summary>
+/// <summary>
+/// Opens connections to the server, with a session that writes values in the same way on every server.
+/// </summary>
 internal sealed class Server(ConfigValues config)
 {
-    /// <summary>A day for the server's writes, because a paused connector does not read. A year for idle connections.</summary>
+    /// <summary>
+    /// A day for the server's writes, because a paused connector does not read. A year for idle connections.
+    /// </summary>
     private const string SessionSetupSql = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', autocommit = 1, sql_select_limit = 18446744073709551615, "
         + "net_write_timeout = 86400, wait_timeout = 31536000";
 
     private readonly string _host = config.GetString(ChangeConfig.Host);
     private readonly int _port = config.GetInt(ChangeConfig.Port);
     private readonly TimeSpan _timeout = config.GetMs(MySqlConfig.ConnectTimeout);
-    private readonly Login _login = new(config.GetString(ChangeConfig.User), config.Find(ChangeConfig.Secret) ?? "", new Encryption(config));
+    private readonly Login _login =
+        new(config.GetString(ChangeConfig.User), config.Find(ChangeConfig.Secret) ?? "", new Encryption(config));
 
     public static bool IsServerError(Exception error) =>
-        error is ServerException or IOException or SocketException or TimeoutException or AuthenticationException or InvalidDataException;
+        error is ServerException or IOException or SocketException or TimeoutException or AuthenticationException
+            or InvalidDataException;
 
     public async Task<Session> OpenAsync(CancellationToken cancellation)
     {
@@ -51,9 +57,11 @@ internal sealed class Server(ConfigValues config)
 
     public ConnectException Explain(Exception error) => error switch
     {
-        ServerException { IsTransient: false } => new ConnectException($"{_host}:{_port} refuses: {error.Message}", error),
+        ServerException { IsTransient: false } =>
+            new ConnectException($"{_host}:{_port} refuses: {error.Message}", error),
         AuthenticationException => new ConnectException($"TLS with {_host}:{_port} fails: {error.Message}", error),
-        InvalidDataException => new ConnectException($"{_host}:{_port} sends what cannot be read: {error.Message}", error),
+        InvalidDataException =>
+            new ConnectException($"{_host}:{_port} sends what cannot be read: {error.Message}", error),
         _ => new RetriableException($"{_host}:{_port} cannot be read: {error.Message}", error),
     };
 }

@@ -31,8 +31,8 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
     public bool IsLogMissing => Code == LogUnreadable && !IsDuplicateServerId;
 
     /// <summary>
-    /// Whether another try may work: too many connections, a shutdown, a network failure, a lock, a killed session, a table that was changed
-    /// during the snapshot.
+    /// Whether another try may work: too many connections, a shutdown, a network failure, a lock, a killed session, a
+    /// table that was changed during the snapshot.
     /// </summary>
     public bool IsTransient => Code switch
     {

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>A connection that has logged in. It runs one statement at a time, and is of no use after a cancelled one.</summary>
+/// <summary>
+/// A connection that has logged in. It runs one statement at a time, and is of no use after a cancelled one.
+/// </summary>
 internal sealed class Session(Packets packets) : IAsyncDisposable
 {
     private const byte Quit = 1;
@@ -14,15 +16,19 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
     public static string Quote(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
     /// <summary>A string as hexadecimal digits, which no SQL mode reads in another way.</summary>
-    public static string FormatLiteral(string text) => $"_utf8mb4 x'{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}'";
+    public static string FormatLiteral(string text) =>
+        $"_utf8mb4 x'{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}'";
 
     public async Task<List<string?[]>> QueryAsync(string statement, CancellationToken cancellation) =>
-        await ReadAsync(statement, (_, bytes) => Encoding.UTF8.GetString(bytes.Span), cancellation).ToListAsync(cancellation);
+        await ReadAsync(statement, (_, bytes) => Encoding.UTF8.GetString(bytes.Span), cancellation)
+            .ToListAsync(cancellation);
 
     /// <summary>The rows of a query, as they arrive.</summary>
     /// <param name="decode">Gets the index of a column and the bytes of a value that is not null.</param>
     public async IAsyncEnumerable<string?[]> ReadAsync(
-        string statement, Func<int, ReadOnlyMemory<byte>, string?> decode, [EnumeratorCancellation] CancellationToken cancellation)
+        string statement,
+        Func<int, ReadOnlyMemory<byte>, string?> decode,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         await packets.SendCommandAsync([Query, .. Encoding.UTF8.GetBytes(statement)], cancellation);
         var header = new ByteReader(await packets.ReadAsync(cancellation));

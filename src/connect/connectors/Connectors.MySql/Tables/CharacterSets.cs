@@ -4,8 +4,8 @@ using System.Text;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Decodes the texts of the log, which are in the character sets of their columns. Unicode and latin1 are decoded here. The server decodes the
-/// others, because its tables differ from those of .NET in single letters.
+/// Decodes the texts of the log, which are in the character sets of their columns. Unicode and latin1 are decoded here.
+/// The server decodes the others, because its tables differ from those of .NET in single letters.
 /// </summary>
 internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, string> byCollation)
 {
@@ -17,14 +17,18 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
     public static async Task<CharacterSets> LoadAsync(Session session, CancellationToken cancellation)
     {
         // Since MariaDB 10.10, a collation may have one id for each character set. A separate view lists these ids.
-        const string CollationsSql = "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL";
+        const string CollationsSql =
+            "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL";
         var rows = await session.QueryAsync(
-            $"{CollationsSql} /*M!101001 UNION SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY */", cancellation);
-        return new CharacterSets(session, rows.ToDictionary(row => int.Parse(row[0]!, CultureInfo.InvariantCulture), row => row[1]!));
+            $"{CollationsSql} /*M!101001 UNION SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY */",
+            cancellation);
+        return new CharacterSets(
+            session, rows.ToDictionary(row => int.Parse(row[0]!, CultureInfo.InvariantCulture), row => row[1]!));
     }
 
     public string GetCharacterSet(int collation) =>
-        byCollation.GetValueOrDefault(collation) ?? throw new ConnectException($"The log names the collation {collation}, which the server lacks.");
+        byCollation.GetValueOrDefault(collation)
+        ?? throw new ConnectException($"The log names the collation {collation}, which the server lacks.");
 
     public async ValueTask<string> DecodeAsync(string set, ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
     {
@@ -44,7 +48,8 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
         }
 
         var hex = Convert.ToHexString(bytes.Span);
-        return await EvaluateOnServerAsync($"CONVERT(CONVERT(x'{hex}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
+        return await EvaluateOnServerAsync(
+            $"CONVERT(CONVERT(x'{hex}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
     }
 
     /// <summary>An address as MariaDB abbreviates it.</summary>

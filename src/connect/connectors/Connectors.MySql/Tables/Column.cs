@@ -1,7 +1,8 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// The types of columns. Those up to <see cref="Year"/> have a sign in the log, and those from <see cref="Binary"/> on have a length.
+/// The types of columns. Those up to <see cref="Year"/> have a sign in the log, and those from <see cref="Binary"/> on
+/// have a length.
 /// </summary>
 internal enum ColumnKind
 {
@@ -58,7 +59,10 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
 
     public IReadOnlyList<string> Labels { get; init; } = [];
 
-    /// <summary>Whether a question mark in a label may stand for another letter: the server's catalog cannot show letters of four bytes.</summary>
+    /// <summary>
+    /// Whether a question mark in a label may stand for another letter: the server's catalog cannot show letters of
+    /// four bytes.
+    /// </summary>
     public bool HasAmbiguousLabels { get; init; }
 
     /// <summary>A constant default, in the same text form as the values of rows.</summary>
@@ -71,7 +75,8 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
     public bool CanBeStoredAs(StoredColumn stored) => Kind switch
     {
         ColumnKind.Decimal => (Kind, Length, Scale) == (stored.Kind, stored.Size, stored.Scale),
-        ColumnKind.Bit or ColumnKind.Time or ColumnKind.DateTime or ColumnKind.Timestamp => (Kind, Length) == (stored.Kind, stored.Size),
+        ColumnKind.Bit or ColumnKind.Time or ColumnKind.DateTime or ColumnKind.Timestamp =>
+            (Kind, Length) == (stored.Kind, stored.Size),
         ColumnKind.Uuid or ColumnKind.Inet6 => stored.Padded == 16,
         ColumnKind.Inet4 => stored.Padded == 4,
         ColumnKind.Text => stored.Kind == ColumnKind.Binary,
@@ -80,7 +85,10 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
         _ => Kind == stored.Kind,
     };
 
-    /// <summary>Whether a value is no day of the calendar. Depending on its SQL mode, the server keeps a month or day 0, or a 30 February.</summary>
+    /// <summary>
+    /// Whether a value is no day of the calendar. Depending on its SQL mode, the server keeps a month or day 0, or a 30
+    /// February.
+    /// </summary>
     public bool IsInvalidDate(string text)
     {
         // The text starts with yyyy-MM-dd.
@@ -106,9 +114,14 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
 /// <param name="Key">The indexes of the key's columns, in its order.</param>
 internal sealed record TableDefinition(IReadOnlyList<Column> Columns, IReadOnlyList<int> Key)
 {
-    /// <summary>How many more columns the log may have at the end of a row. The server adds them for indexes, and its catalog hides them.</summary>
+    /// <summary>
+    /// How many more columns the log may have at the end of a row. The server adds them for indexes, and its catalog
+    /// hides them.
+    /// </summary>
     public int MaxHiddenColumns { get; init; }
 
-    /// <summary>Whether an index has the rows in the order of the key's whole values. Known only from the catalog.</summary>
+    /// <summary>
+    /// Whether an index has the rows in the order of the key's whole values. Known only from the catalog.
+    /// </summary>
     public bool IsKeyOrdered { get; init; }
 }

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>The schemas that Debezium gives to MySQL's types. Values come as the server writes them, and bytes as hexadecimal digits.</summary>
+/// <summary>
+/// The schemas that Debezium gives to MySQL's types. Values come as the server writes them, and bytes as hexadecimal
+/// digits.
+/// </summary>
 internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnings) : CommonTypes(settings)
 {
     private const int SridBytes = 4;
@@ -11,7 +14,10 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
     private const int WkbHeaderBytes = 5;
 
     private static readonly Schema Geometry =
-        Schema.OfStruct("io.debezium.data.geometry.Geometry", new Field("wkb", Schema.Bytes), new Field("srid", Schema.Int32.Optional())) with
+        Schema.OfStruct(
+            "io.debezium.data.geometry.Geometry",
+            new Field("wkb", Schema.Bytes),
+            new Field("srid", Schema.Int32.Optional())) with
         {
             Version = 1,
             Doc = "Geometry",
@@ -21,9 +27,12 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
 
     public CapturedTable Capture(TableName name, TableDefinition table, Schema source)
     {
-        var columns = table.Columns.Select((column, i) => new CapturedColumn(column.Name, i, CreateTypeWithDateCheck(name, column), column.IsOptional, column.Default))
+        var columns = table.Columns.Select(
+            (column, i) => new CapturedColumn(
+                column.Name, i, CreateTypeWithDateCheck(name, column), column.IsOptional, column.Default))
             .ToList();
-        return new CapturedTable(Settings, source, name.Database, name.Name, columns, [.. table.Key.Select(i => columns[i])]);
+        return new CapturedTable(
+            Settings, source, name.Database, name.Name, columns, [.. table.Key.Select(i => columns[i])]);
     }
 
     private ColumnType CreateTypeWithDateCheck(TableName table, Column column)
@@ -62,15 +71,19 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
         (ColumnKind.Time, _) => Time("time", column.Length),
         (ColumnKind.DateTime, _) => WithEpochAsFallback(Time("timestamp", column.Length), "1970-01-01 00:00:00"),
         (ColumnKind.Timestamp, _) =>
-            new(Named(Schema.String, "io.debezium.time.ZonedTimestamp"), text => $"{text.Replace(' ', 'T')}Z", "1970-01-01T00:00:00Z"),
-        (ColumnKind.Enum, _) => CreateStringType(Named(Schema.String, "io.debezium.data.Enum", CreateAllowedParameter(column))),
-        (ColumnKind.Set, _) => CreateStringType(Named(Schema.String, "io.debezium.data.EnumSet", CreateAllowedParameter(column))),
+            new(Named(Schema.String, "io.debezium.time.ZonedTimestamp"), text =>
+                $"{text.Replace(' ', 'T')}Z", "1970-01-01T00:00:00Z"),
+        (ColumnKind.Enum, _) =>
+            CreateStringType(Named(Schema.String, "io.debezium.data.Enum", CreateAllowedParameter(column))),
+        (ColumnKind.Set, _) =>
+            CreateStringType(Named(Schema.String, "io.debezium.data.EnumSet", CreateAllowedParameter(column))),
         (ColumnKind.Binary, _) => Binary(Convert.FromHexString),
         (ColumnKind.Json, _) => CreateStringType(Named(Schema.String, "io.debezium.data.Json")),
         (ColumnKind.Uuid, _) => CreateStringType(Named(Schema.String, "io.debezium.data.Uuid")),
         (ColumnKind.Vector, _) => CreateVectorType(),
         (ColumnKind.Point, _) => new(Point, text => ReadShape(Point, text), PointOf(0, 0)),
-        (ColumnKind.Geometry, _) => new(Geometry, text => ReadShape(Geometry, text), new Struct(Geometry) { ["wkb"] = Array.Empty<byte>() }),
+        (ColumnKind.Geometry, _) =>
+            new(Geometry, text => ReadShape(Geometry, text), new Struct(Geometry) { ["wkb"] = Array.Empty<byte>() }),
         _ => CreateStringType(Schema.String),
     };
 
@@ -92,15 +105,18 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
             [.. Convert.FromHexString(hex).Chunk(sizeof(float)).Select(bytes => (object?)BitConverter.ToSingle(bytes))];
     }
 
-    private static ColumnType CreateInt32Type(Schema schema) => new(schema, text => int.Parse(text, CultureInfo.InvariantCulture), 0);
+    private static ColumnType CreateInt32Type(Schema schema) =>
+        new(schema, text => int.Parse(text, CultureInfo.InvariantCulture), 0);
 
     private static ColumnType CreateStringType(Schema schema) => new(schema, text => text, "");
 
     /// <summary>A zero date in a column that is NOT NULL becomes the start of 1970.</summary>
-    private static ColumnType WithEpochAsFallback(ColumnType type, string epoch) => type with { Missing = type.Read(epoch) };
+    private static ColumnType WithEpochAsFallback(ColumnType type, string epoch) =>
+        type with { Missing = type.Read(epoch) };
 
     private static (string, string) CreateAllowedParameter(Column column) =>
-        ("allowed", string.Join(',', column.Labels.Select(label => label.Replace(",", "\\,", StringComparison.Ordinal))));
+        ("allowed",
+            string.Join(',', column.Labels.Select(label => label.Replace(",", "\\,", StringComparison.Ordinal))));
 
     private static string TrimZeroFill(string text)
     {
@@ -118,7 +134,9 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
         return value;
     }
 
-    /// <summary>The id of the reference system, and then the well-known binary form, which the server keeps little-endian.</summary>
+    /// <summary>
+    /// The id of the reference system, and then the well-known binary form, which the server keeps little-endian.
+    /// </summary>
     private static Struct ReadShape(Schema schema, string text)
     {
         var bytes = Convert.FromHexString(text);

@@ -3,9 +3,15 @@ using System.Globalization;
 namespace Milena.Connectors.MySql;
 
 /// <summary>Reads the rows of one table from the log.</summary>
-/// <param name="columns">One for each of <paramref name="stored"/>, without those at the end that the server has added for itself.</param>
+/// <param name="columns">
+/// One for each of <paramref name="stored"/>, without those at the end that the server has added for itself.
+/// </param>
 internal sealed class LoggedTable(
-    TableName name, CapturedTable captured, IReadOnlyList<StoredColumn> stored, IReadOnlyList<Column> columns, CharacterSets sets)
+    TableName name,
+    CapturedTable captured,
+    IReadOnlyList<StoredColumn> stored,
+    IReadOnlyList<Column> columns,
+    CharacterSets sets)
 {
     public TableName Name => name;
 
@@ -49,10 +55,13 @@ internal sealed class LoggedTable(
 
     private string ReadFixedSizeValue(ByteReader reader, int size, Column column) => column.Kind switch
     {
-        <= ColumnKind.BigInt when column.IsUnsigned => ((ulong)reader.ReadLittleEndian(size)).ToString(CultureInfo.InvariantCulture),
+        <= ColumnKind.BigInt when column.IsUnsigned =>
+            ((ulong)reader.ReadLittleEndian(size)).ToString(CultureInfo.InvariantCulture),
         <= ColumnKind.BigInt => reader.ReadSigned(size).ToString(CultureInfo.InvariantCulture),
-        ColumnKind.Float => ((double)BitConverter.ToSingle(reader.ReadBytes(size).Span)).ToString("R", CultureInfo.InvariantCulture),
-        ColumnKind.Double => BitConverter.ToDouble(reader.ReadBytes(size).Span).ToString("R", CultureInfo.InvariantCulture),
+        ColumnKind.Float =>
+            ((double)BitConverter.ToSingle(reader.ReadBytes(size).Span)).ToString("R", CultureInfo.InvariantCulture),
+        ColumnKind.Double =>
+            BitConverter.ToDouble(reader.ReadBytes(size).Span).ToString("R", CultureInfo.InvariantCulture),
         ColumnKind.Decimal => StoredValues.ReadDecimal(reader, size, column.Scale),
         ColumnKind.Year => FormatYear(reader.ReadByte()),
         ColumnKind.Bit => Convert.ToHexString(reader.ReadBytes((size + 7) / 8).Span),
@@ -64,7 +73,8 @@ internal sealed class LoggedTable(
         _ => FormatSet(column, reader.ReadLittleEndian(size)),
     };
 
-    private async ValueTask<string> DecodeAsync(ReadOnlyMemory<byte> bytes, StoredColumn form, Column column, CancellationToken cancellation)
+    private async ValueTask<string> DecodeAsync(
+        ReadOnlyMemory<byte> bytes, StoredColumn form, Column column, CancellationToken cancellation)
     {
         if (form.IsCompressed)
         {

@@ -1,7 +1,12 @@
 namespace Milena.Connectors.MySql;
 
-/// <summary>Follows a statement that was logged in place of its rows through the server's views, triggers and routines.</summary>
-/// <remarks>Any name in a definition counts as a table that is changed. The catalog hides triggers from users without the right TRIGGER.</remarks>
+/// <summary>
+/// Follows a statement that was logged in place of its rows through the server's views, triggers and routines.
+/// </summary>
+/// <remarks>
+/// Any name in a definition counts as a table that is changed. The catalog hides triggers from users without the right
+/// TRIGGER.
+/// </remarks>
 internal sealed class StoredPrograms(Session session)
 {
     private const string Query = """
@@ -15,8 +20,12 @@ internal sealed class StoredPrograms(Session session)
     /// <summary>Call it when a statement may have changed a definition.</summary>
     public void Invalidate() => _programs = null;
 
-    /// <returns>What the statement reaches: one of the tables, or a definition that the user may not see. Null if it reaches neither.</returns>
-    public async Task<string?> FindReachedAsync(Statement statement, IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
+    /// <returns>
+    /// What the statement reaches: one of the tables, or a definition that the user may not see. Null if it reaches
+    /// neither.
+    /// </returns>
+    public async Task<string?> FindReachedAsync(
+        Statement statement, IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
     {
         if (tables.Where(statement.Touches).ToList() is [var direct, ..])
         {

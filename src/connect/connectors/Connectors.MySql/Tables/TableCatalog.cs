@@ -17,7 +17,10 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         return [.. rows.Select(row => new TableName(row[0]!, row[1]!)).Where(settings.IsCaptured)];
     }
 
-    /// <summary>Waits for the table's lock: a statement that changes the table is in the log a moment before the catalog shows its effect.</summary>
+    /// <summary>
+    /// Waits for the table's lock: a statement that changes the table is in the log a moment before the catalog shows
+    /// its effect.
+    /// </summary>
     /// <returns>False if there is no such table, or the user may not read it.</returns>
     public async Task<bool> WaitForAsync(TableName table, CancellationToken cancellation)
     {
@@ -26,7 +29,9 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             await session.QueryAsync($"SELECT 1 FROM {table.Quoted} LIMIT 0", cancellation);
             return true;
         }
-        catch (ServerException e) when (e.Code is ServerException.UnknownTable or ServerException.UnknownDatabase or ServerException.TableDenied)
+        catch (ServerException e)
+            when (e.Code is ServerException.UnknownTable or ServerException.UnknownDatabase
+                or ServerException.TableDenied)
         {
             return false;
         }
@@ -42,9 +47,11 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
 
         var where = $"WHERE TABLE_SCHEMA = {Session.FormatLiteral(table.Database)} AND TABLE_NAME = {Session.FormatLiteral(table.Name)}";
         if (isMariaDb
-            && await session.QueryAsync($"SELECT TABLE_TYPE FROM information_schema.TABLES {where}", cancellation) is [["SYSTEM VERSIONED"]])
+            && await session.QueryAsync($"SELECT TABLE_TYPE FROM information_schema.TABLES {where}", cancellation)
+                is [["SYSTEM VERSIONED"]])
         {
-            throw new ConnectException($"{table} is system-versioned, which is not supported: the log has its history as rows. Exclude the table.");
+            throw new ConnectException(
+                $"{table} is system-versioned, which is not supported: the log has its history as rows. Exclude the table.");
         }
 
         var rows = await session.QueryAsync(
@@ -59,7 +66,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
     }
 
     /// <summary>Finds the given tables whose rows a cascading foreign key deletes or changes.</summary>
-    public async Task<List<TableName>> FindCascadingAsync(IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
+    public async Task<List<TableName>> FindCascadingAsync(
+        IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
     {
         var cascading = new List<TableName>();
         foreach (var database in tables.Select(table => table.Database).Distinct())
@@ -161,7 +169,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
     /// <summary>MariaDB writes a default as SQL does. MySQL writes the bare value, and marks expressions.</summary>
     private string? ParseDefault(Column column, string written, string extra) => column.Kind switch
     {
-        ColumnKind.DateTime or ColumnKind.Timestamp when written.StartsWith("current_timestamp", StringComparison.OrdinalIgnoreCase) =>
+        ColumnKind.DateTime or ColumnKind.Timestamp
+            when written.StartsWith("current_timestamp", StringComparison.OrdinalIgnoreCase) =>
             "1970-01-01 00:00:00",
         ColumnKind.Year when column.Length == 2 => null,
         ColumnKind.Bit when written is ['b', '\'', .. var bits, '\''] => ConvertBitsToHex(bits, column.Length),
@@ -194,7 +203,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
     {
         "char" or "varchar" or "tinytext" or "mediumtext" or "longtext" => ColumnKind.Text,
         "varbinary" or "tinyblob" or "blob" or "mediumblob" or "longblob" => ColumnKind.Binary,
-        "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon" or "geometrycollection" or "geomcollection" =>
+        "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon" or "geometrycollection"
+            or "geomcollection" =>
             ColumnKind.Geometry,
         _ => Enum.TryParse<ColumnKind>(type, ignoreCase: true, out var kind) ? kind : null,
     };

@@ -1,13 +1,15 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Knows which columns a table had at a place in the log. The log says so itself with <c>binlog_row_metadata=FULL</c>. Otherwise the server's catalog
-/// is used, but only if no statement has changed the table between that place and the moment at which the catalog was read.
+/// Knows which columns a table had at a place in the log. The log says so itself with <c>binlog_row_metadata=FULL</c>.
+/// Otherwise the server's catalog is used, but only if no statement has changed the table between that place and the
+/// moment at which the catalog was read.
 /// </summary>
 internal sealed class TableHistory(
     Server server, Session session, ServerState state, MySqlSettings settings, CharacterSets sets, ColumnTypes types)
 {
-    public const string Advice = "With binlog_row_metadata=FULL on the server, the log itself describes the rows that are written from then on";
+    public const string Advice =
+        "With binlog_row_metadata=FULL on the server, the log itself describes the rows that are written from then on";
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
     private readonly HashSet<TableName> _names = [];
@@ -18,7 +20,9 @@ internal sealed class TableHistory(
     /// <summary>The last description of each table. The log repeats it with each statement.</summary>
     private readonly Dictionary<TableName, (byte[] Map, LoggedTable Table)> _lastTableMaps = [];
 
-    /// <summary>The statements that change tables, from the rows that are being read up to <see cref="_scannedUpTo"/>.</summary>
+    /// <summary>
+    /// The statements that change tables, from the rows that are being read up to <see cref="_scannedUpTo"/>.
+    /// </summary>
     private readonly List<(BinlogPosition End, Statement Statement)> _ddlAhead = [];
     private BinlogPosition? _scannedUpTo;
 
@@ -32,10 +36,14 @@ internal sealed class TableHistory(
         await RefreshAsync([.. _names], cancellation);
     }
 
-    /// <summary>Call it for each statement of the kind <see cref="StatementKind.Definition"/>, in the order of the log.</summary>
+    /// <summary>
+    /// Call it for each statement of the kind <see cref="StatementKind.Definition"/>, in the order of the log.
+    /// </summary>
     public async Task TrackAsync(Statement statement, CancellationToken cancellation)
     {
-        _names.UnionWith(statement.Tables.Select(state.NormalizeName).Where(table => table.Name != "*" && settings.IsCaptured(table)));
+        _names.UnionWith(
+            statement.Tables.Select(state.NormalizeName)
+                .Where(table => table.Name != "*" && settings.IsCaptured(table)));
         await RefreshAsync([.. _names.Where(statement.Touches)], cancellation);
     }
 
@@ -71,7 +79,8 @@ internal sealed class TableHistory(
         }
         else
         {
-            definition = await VerifyCatalogDefinitionAsync(name, logged, known.Definition, at, known.AsOf, cancellation);
+            definition = await VerifyCatalogDefinitionAsync(
+                name, logged, known.Definition, at, known.AsOf, cancellation);
         }
 
         var captured = types.Capture(name, definition, settings.SourceSchema);
@@ -80,7 +89,9 @@ internal sealed class TableHistory(
         return table;
     }
 
-    /// <summary>Describes a table for TRUNCATE. That record has no row, so any version of the columns will do.</summary>
+    /// <summary>
+    /// Describes a table for TRUNCATE. That record has no row, so any version of the columns will do.
+    /// </summary>
     public async Task<CapturedTable> CaptureAsync(TableName name, CancellationToken cancellation)
     {
         if (_lastTableMaps.TryGetValue(name, out var last))
@@ -105,14 +116,17 @@ internal sealed class TableHistory(
         }
     }
 
-    private async Task<(TableDefinition?, BinlogPosition)> ReadCatalogDefinitionAsync(TableName table, CancellationToken cancellation)
+    private async Task<(TableDefinition?, BinlogPosition)> ReadCatalogDefinitionAsync(
+        TableName table, CancellationToken cancellation)
     {
         var definition = await _catalog.DescribeAsync(table, cancellation);
         var end = await state.FindEndAsync(session, cancellation);
         return (definition, end.Point);
     }
 
-    /// <summary>Adds what only the catalog knows: defaults, and the types that the log has as plain bytes or floats.</summary>
+    /// <summary>
+    /// Adds what only the catalog knows: defaults, and the types that the log has as plain bytes or floats.
+    /// </summary>
     private TableDefinition CompleteFromCatalog(TableDefinition logged, TableMap map, TableDefinition? current)
     {
         var columns = logged.Columns.Select((column, i) => CompleteColumn(column, map.Stored[i], current)).ToList();
@@ -130,7 +144,8 @@ internal sealed class TableHistory(
 
     private static Column CompleteColumn(Column column, StoredColumn stored, TableDefinition? current)
     {
-        var inCatalog = current?.Columns.FirstOrDefault(other => other.Name == column.Name && other.CanBeStoredAs(stored));
+        var inCatalog =
+            current?.Columns.FirstOrDefault(other => other.Name == column.Name && other.CanBeStoredAs(stored));
         if (inCatalog is null)
         {
             return column;
@@ -152,7 +167,12 @@ internal sealed class TableHistory(
     }
 
     private async Task<TableDefinition> VerifyCatalogDefinitionAsync(
-        TableName name, TableMap map, TableDefinition? current, BinlogPosition at, BinlogPosition asOf, CancellationToken cancellation)
+        TableName name,
+        TableMap map,
+        TableDefinition? current,
+        BinlogPosition at,
+        BinlogPosition asOf,
+        CancellationToken cancellation)
     {
         await ScanAheadAsync(at, asOf, cancellation);
         var index = _ddlAhead.FindIndex(entry => !asOf.IsBefore(entry.End) && entry.Statement.Touches(name));

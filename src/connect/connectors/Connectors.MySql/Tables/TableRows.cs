@@ -18,7 +18,11 @@ internal static class TableRows
 
     /// <param name="clauses">What follows the table's name in the query.</param>
     public static IAsyncEnumerable<SnapshotRow> ReadAsync(
-        Session session, CapturedTable table, IReadOnlyList<Column> columns, string clauses, CancellationToken cancellation)
+        Session session,
+        CapturedTable table,
+        IReadOnlyList<Column> columns,
+        string clauses,
+        CancellationToken cancellation)
     {
         var name = new TableName(table.SchemaName, table.Name);
         var query = $"SELECT {string.Join(", ", columns.Select(BuildSelectExpression))} FROM {name.Quoted} {clauses}";
@@ -30,7 +34,8 @@ internal static class TableRows
 
     private static string BuildSelectExpression(Column column) => (column.Kind, Session.Quote(column.Name)) switch
     {
-        // The server would round a FLOAT to six digits, and a DOUBLE(M,D) to D. It writes the result of a product in full.
+        // The server would round a FLOAT to six digits, and a DOUBLE(M,D) to D. It writes the result of a product in
+        // full.
         (ColumnKind.Float or ColumnKind.Double, var name) => $"{name} * 1e0",
         // A YEAR(2) has its century in the log. The function gives 1900 for the year 0.
         (ColumnKind.Year, var name) when column.Length == 2 => $"IF(YEAR({name}) = 1900, 0, YEAR({name}))",

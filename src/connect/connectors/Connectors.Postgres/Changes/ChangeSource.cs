@@ -5,10 +5,12 @@ using Npgsql.Replication;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the last record that it returned.
+/// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the
+/// last record that it returned.
 /// </summary>
 /// <param name="position">Where an earlier run has left off; null for the first one.</param>
-internal sealed class ChangeSource(Server server, CaptureSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position)
+internal sealed class ChangeSource(
+    Server server, CaptureSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position)
     : IChangeSource
 {
     private readonly TableCatalog _catalog = new(server, settings);
@@ -19,7 +21,9 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
     private LogicalReplicationConnection? _replication;
     private ChangeStream? _stream;
 
-    /// <summary>Where changes continue after a repeated snapshot; null to continue directly after the snapshot.</summary>
+    /// <summary>
+    /// Where changes continue after a repeated snapshot; null to continue directly after the snapshot.
+    /// </summary>
     private Position? _replayFrom;
 
     /// <summary>Whether the snapshot is followed by all changes since an earlier offset.</summary>
@@ -29,7 +33,8 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
     private ulong _confirmedLsn;
 
     /// <summary>
-    /// The slot's position when it was last found or created. Nothing older is confirmed, because some servers would move the slot back.
+    /// The slot's position when it was last found or created. Nothing older is confirmed, because some servers would
+    /// move the slot back.
     /// </summary>
     private ulong _slotStartLsn;
 
@@ -58,9 +63,11 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
                 var snapshot = new Snapshot(server, settings, _catalog, _envelope, context, progress);
                 var publication = HasChanges ? settings.Publication : null;
                 var tables = await snapshot.ListAsync(connection, publication, _isRepeated, cancellation);
-                // Store the snapshot's position first: the slot now belongs to this snapshot, and an older offset would hide missed changes.
+                // Store the snapshot's position first: the slot now belongs to this snapshot, and an older offset would
+                // hide missed changes.
                 yield return SourceRecord.OfOffset(Partition, _position!.ToOffset());
-                await foreach (var record in snapshot.ReadAsync(connection, tables, HasChanges, _position!, cancellation))
+                await foreach (var record in snapshot.ReadAsync(
+                    connection, tables, HasChanges, _position!, cancellation))
                 {
                     yield return record;
                 }
@@ -68,11 +75,13 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
                 _hasSnapshot = true;
                 _position = _replayFrom ?? _position! with { IsComplete = true };
 
-                // The slot had no reader during the snapshot. If another connector has advanced it, the server would silently omit those changes.
-                // Fail, so that the next poll detects the gap.
-                if (HasChanges && (await Slots.FindAsync(connection, settings.Slot, cancellation))?.Confirmed > _position!.Commit)
+                // The slot had no reader during the snapshot. If another connector has advanced it, the server would
+                // silently omit those changes. Fail, so that the next poll detects the gap.
+                if (HasChanges
+                    && (await Slots.FindAsync(connection, settings.Slot, cancellation))?.Confirmed > _position!.Commit)
                 {
-                    throw new RetriableException($"The replication slot {settings.Slot} has got another reader while rows were read.");
+                    throw new RetriableException(
+                        $"The replication slot {settings.Slot} has got another reader while rows were read.");
                 }
             }
         }
@@ -127,7 +136,9 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
 
     public ConnectException Explain(Exception error) => server.Explain(error, IsConnected);
 
-    /// <summary>Notes that an offset with this position is stored, so the server may discard its log before it.</summary>
+    /// <summary>
+    /// Notes that an offset with this position is stored, so the server may discard its log before it.
+    /// </summary>
     public void OnOffsetStored(Position stored) => _confirmedLsn = Math.Max(_confirmedLsn, stored.Commit);
 
     /// <summary>Passes the confirmed position to the connection, which sends it to the server periodically.</summary>
@@ -230,7 +241,8 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         }
         else if (needsSnapshot || _position is null || missed is not null)
         {
-            // Replay the changes since the earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
+            // Replay the changes since the earlier position after the snapshot, so that rows deleted meanwhile are also
+            // deleted in the topics.
             _replayFrom = startsOver ? null : _position;
             _isRepeated = missed is null;
             var start = _replayFrom?.Commit ?? slot.Confirmed;

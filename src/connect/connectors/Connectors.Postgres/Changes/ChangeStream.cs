@@ -8,10 +8,19 @@ using NpgsqlTypes;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>Turns what the server sends of its log into records.</summary>
-/// <param name="from">Where to continue. If that is inside a transaction, the server sends its earlier changes again, and they are skipped.</param>
+/// <param name="from">
+/// Where to continue. If that is inside a transaction, the server sends its earlier changes again, and they are
+/// skipped.
+/// </param>
 internal sealed class ChangeStream(
-    Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, IPluginContext context, SnapshotProgress progress,
-    RemovedRowNotes notes, Position from)
+    Server server,
+    CaptureSettings settings,
+    TableCatalog catalog,
+    Envelope envelope,
+    IPluginContext context,
+    SnapshotProgress progress,
+    RemovedRowNotes notes,
+    Position from)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<uint, CapturedTable?> _tables = [];
@@ -24,14 +33,14 @@ internal sealed class ChangeStream(
     public Position Position { get; private set; } = from;
 
     /// <summary>
-    /// Whether more records of the same change follow. Only the last one carries the change's offset, so stopping before it would
-    /// repeat the earlier ones.
+    /// Whether more records of the same change follow. Only the last one carries the change's offset, so stopping
+    /// before it would repeat the earlier ones.
     /// </summary>
     public bool IsWithinChange { get; private set; }
 
     /// <summary>
-    /// Advances the position over log for which the server sent nothing, so that the server need not keep it. Safe to call while
-    /// <see cref="ReadAsync"/> waits for the server.
+    /// Advances the position over log for which the server sent nothing, so that the server need not keep it. Safe to
+    /// call while <see cref="ReadAsync"/> waits for the server.
     /// </summary>
     /// <param name="received">The server's position, read before this call.</param>
     /// <returns>The position; null within a transaction.</returns>
@@ -57,7 +66,12 @@ internal sealed class ChangeStream(
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
         await using var largeValues = new LargeValues(server, context);
         await using var chunks = new ChunkSource(
-            server, settings, catalog, envelope, notes, delivered: () => Math.Max(Position.Commit, (ulong)connection.LastReceivedLsn));
+            server,
+            settings,
+            catalog,
+            envelope,
+            notes,
+            delivered: () => Math.Max(Position.Commit, (ulong)connection.LastReceivedLsn));
         await using var incremental = new IncrementalSnapshot(settings, envelope, context, progress, chunks);
         var stored = progress.Current;
         await incremental.StartAsync(cancellation);
@@ -76,11 +90,13 @@ internal sealed class ChangeStream(
                 case BeginMessage beginMessage:
                     SetWithinTransaction(true);
                     xid = beginMessage.TransactionXid;
-                    timeUs = (beginMessage.TransactionCommitTimestamp - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+                    timeUs = (beginMessage.TransactionCommitTimestamp - DateTime.UnixEpoch).Ticks
+                        / TimeSpan.TicksPerMicrosecond;
                     BeginTransaction(xid, (ulong)beginMessage.TransactionFinalLsn, timeUs);
                     break;
                 case CommitMessage commit:
-                    Position = new Position((ulong)commit.TransactionEndLsn, (ulong)commit.TransactionEndLsn, TimeUs: timeUs);
+                    Position = new Position(
+                        (ulong)commit.TransactionEndLsn, (ulong)commit.TransactionEndLsn, TimeUs: timeUs);
                     if (_transaction.End(Position.ToOffset()) is { } end)
                     {
                         yield return end;
@@ -93,7 +109,8 @@ internal sealed class ChangeStream(
                     break;
                 case RelationMessage relation:
                     _tables[relation.RelationId] = await catalog.DescribeAsync(relation, cancellation);
-                    // The changes that follow miss the topic of the listed name, which the table may have again before the next listing.
+                    // The changes that follow miss the topic of the listed name, which the table may have again before
+                    // the next listing.
                     if (chunks.FindRenamed(relation) is [_, ..] renamed)
                     {
                         renamed.ForEach(incremental.Restart);
@@ -112,13 +129,15 @@ internal sealed class ChangeStream(
                     {
                         if (change.LacksValuesOfNewKey)
                         {
-                            await largeValues.CompleteAsync(change.Relation, change.Table, change.After!, xid, cancellation);
+                            await largeValues.CompleteAsync(
+                                change.Relation, change.Table, change.After!, xid, cancellation);
                         }
 
                         incremental.Apply(change.Table, change.Before, change.After);
                     }
 
-                    // The records of a known change are made and dropped, so that the later ones have their right places in the transaction.
+                    // The records of a known change are made and dropped, so that the later ones have their right
+                    // places in the transaction.
                     var records = CreateRecords(changes, new Origin("false", xid, next.Lsn, Position.Commit, timeUs));
                     if (isDelivered)
                     {
@@ -127,7 +146,8 @@ internal sealed class ChangeStream(
 
                     for (var i = 0; i < records.Count; i++)
                     {
-                        // Only the last record of a change carries the new offset, so a restart never skips the rest of a change.
+                        // Only the last record of a change carries the new offset, so a restart never skips the rest of
+                        // a change.
                         IsWithinChange = i < records.Count - 1;
                         yield return IsWithinChange ? records[i] : records[i] with { SourceOffset = next.ToOffset() };
                     }
@@ -138,7 +158,8 @@ internal sealed class ChangeStream(
 
             if (!_isWithinTransaction && incremental.IsDue)
             {
-                // Hold the position as a transaction does: a row must not bring an offset before one that the slot has confirmed.
+                // Hold the position as a transaction does: a row must not bring an offset before one that the slot has
+                // confirmed.
                 SetWithinTransaction(true);
                 await foreach (var record in incremental.ContinueAsync(Position.ToOffset(), cancellation))
                 {
@@ -182,7 +203,8 @@ internal sealed class ChangeStream(
     {
         if (message is TruncateMessage truncate && settings.Skips("t"))
         {
-            var tables = truncate.Relations.Select(relation => _tables.GetValueOrDefault(relation.RelationId)).OfType<CapturedTable>();
+            var tables = truncate.Relations.Select(relation => _tables.GetValueOrDefault(relation.RelationId))
+                .OfType<CapturedTable>();
             notes.Report([.. tables.Select(table => $"{table.SchemaName}.{table.Name}")]);
         }
     }

@@ -7,15 +7,23 @@ namespace Milena.Connectors.Postgres;
 /// <summary>PostgreSQL's side of incremental snapshots.</summary>
 /// <param name="delivered">Up to where the changes were delivered. Called between transactions.</param>
 internal sealed class ChunkSource(
-    Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, RemovedRowNotes notes, Func<ulong> delivered)
+    Server server,
+    CaptureSettings settings,
+    TableCatalog catalog,
+    Envelope envelope,
+    RemovedRowNotes notes,
+    Func<ulong> delivered)
     : IChunkSource, IAsyncDisposable
 {
     /// <summary>Bounds <see cref="_commits"/> while no listing succeeds.</summary>
     private const int MaxCommits = 1 << 22;
     private const int VisibilityTries = 10;
 
-    /// <summary>Locks time out quickly, because streaming pauses during a query, and a migration may hold its lock for long.</summary>
-    private const string BeginSql = "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL lock_timeout = 500; SET LOCAL row_security = off";
+    /// <summary>
+    /// Locks time out quickly, because streaming pauses during a query, and a migration may hold its lock for long.
+    /// </summary>
+    private const string BeginSql =
+        "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL lock_timeout = 500; SET LOCAL row_security = off";
 
     private readonly Lock _lock = new();
 
@@ -23,8 +31,8 @@ internal sealed class ChunkSource(
     private readonly List<uint> _commits = [];
 
     /// <summary>
-    /// For each table, the next transaction when it was first listed. Earlier ones must end before it is read: they may have written to it
-    /// before it was published, or have been delivered by an earlier run.
+    /// For each table, the next transaction when it was first listed. Earlier ones must end before it is read: they may
+    /// have written to it before it was published, or have been delivered by an earlier run.
     /// </summary>
     private volatile Dictionary<string, long> _barriers = [];
 
@@ -36,7 +44,10 @@ internal sealed class ChunkSource(
 
     /// <summary>The listed tables whose current name differs from the name in this message of the log.</summary>
     public List<StoredTable> FindRenamed(RelationMessage relation) =>
-        [.. _listed[relation.RelationId].Where(table => table.Schema != relation.Namespace || table.Name != relation.RelationName)];
+        [
+            .. _listed[relation.RelationId].Where(
+                table => table.Schema != relation.Namespace || table.Name != relation.RelationName),
+        ];
 
     public void RecordCommit(uint transaction)
     {
@@ -59,7 +70,8 @@ internal sealed class ChunkSource(
             var tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
             if (!tables.TrueForAll(table => _barriers.ContainsKey(GetBarrierKey(table))))
             {
-                // A table that is published during the query is listed without its entry. With that id it would be read twice.
+                // A table that is published during the query is listed without its entry. With that id it would be read
+                // twice.
                 tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
             }
 
@@ -78,7 +90,8 @@ internal sealed class ChunkSource(
         }
     }
 
-    public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<SnapshotRow> ReadAsync(
+        ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var rows = ReadRowsAsync(query, cancellation).GetAsyncEnumerator(cancellation);
         var hasRows = false;
@@ -90,7 +103,8 @@ internal sealed class ChunkSource(
 
         if (!hasRows || query.MaxRows is null)
         {
-            // The table is complete. Close the connection, because there may be no further table to read for a long time.
+            // The table is complete. Close the connection, because there may be no further table to read for a long
+            // time.
             await DisposeAsync();
         }
     }
@@ -98,15 +112,18 @@ internal sealed class ChunkSource(
     public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
     {
         _connection ??= await server.OpenAsync(cancellation);
-        // The server sends only what it has flushed. A row of an asynchronous commit may therefore come just before its change.
+        // The server sends only what it has flushed. A row of an asynchronous commit may therefore come just before its
+        // change.
         await using var command = new NpgsqlCommand(
-            "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END", _connection);
+            "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END",
+            _connection);
         var end = (ulong)(NpgsqlTypes.NpgsqlLogSequenceNumber)(await command.ExecuteScalarAsync(cancellation))!;
         return () => delivered() >= end;
     }
 
     public Struct SourceOf(CapturedTable table) =>
-        new Origin(IncrementalSnapshot.Mark, null, delivered(), null, Envelope.NowUs).ToSource(envelope, settings.Database, table);
+        new Origin(IncrementalSnapshot.Mark, null, delivered(), null, Envelope.NowUs)
+            .ToSource(envelope, settings.Database, table);
 
     public async ValueTask DisposeAsync()
     {
@@ -117,7 +134,8 @@ internal sealed class ChunkSource(
         }
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
+        ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var stored = (StoredTable)query.Table;
         _connection ??= await server.OpenAsync(cancellation);
@@ -155,7 +173,8 @@ internal sealed class ChunkSource(
         }
     }
 
-    private async Task CheckLowWatermarkAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    private async Task CheckLowWatermarkAsync(
+        NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
         if (!_barriers.TryGetValue(GetBarrierKey(table), out var barrier))
         {
@@ -165,7 +184,8 @@ internal sealed class ChunkSource(
         var visibility = await Visibility.ReadAsync(connection, cancellation);
         if (visibility.Oldest < barrier)
         {
-            throw new SnapshotDelayedException($"the transaction {(uint)visibility.Oldest} must end first (backend_xid in pg_stat_activity)");
+            throw new SnapshotDelayedException(
+                $"the transaction {(uint)visibility.Oldest} must end first (backend_xid in pg_stat_activity)");
         }
 
         if (PruneVisibleCommits(visibility))
@@ -176,16 +196,19 @@ internal sealed class ChunkSource(
         var becameVisible = await Visibility.WaitAsync(connection, PruneVisibleCommits, VisibilityTries, cancellation);
         if (!becameVisible)
         {
-            throw new SnapshotDelayedException("queries do not see a committed transaction yet. It may be waiting for a synchronous standby");
+            throw new SnapshotDelayedException(
+                "queries do not see a committed transaction yet. It may be waiting for a synchronous standby");
         }
     }
 
     /// <summary>Whether the names still belong to the tables that were listed.</summary>
-    private static async Task<bool> IsSameTableAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    private static async Task<bool> IsSameTableAsync(
+        NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
         const string Only = "ONLY ";
         var name = table.From.StartsWith(Only, StringComparison.Ordinal) ? table.From[Only.Length..] : table.From;
-        await using var command = new NpgsqlCommand($"SELECT to_regclass($1)::oid IN ('{table.Oid}', '{table.StorageOid}')", connection)
+        await using var command = new NpgsqlCommand(
+            $"SELECT to_regclass($1)::oid IN ('{table.Oid}', '{table.StorageOid}')", connection)
         {
             Parameters = { new NpgsqlParameter { Value = name } }
         };

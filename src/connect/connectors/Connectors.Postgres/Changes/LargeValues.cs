@@ -3,24 +3,38 @@ using Npgsql.Replication.PgOutput.Messages;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Reads the large values that the server has left out of a row with a new key. No earlier record of that key has them.</summary>
-/// <remarks>The table may be ahead of the changes. If it has other values by now, the changes that wrote them follow.</remarks>
+/// <summary>
+/// Reads the large values that the server has left out of a row with a new key. No earlier record of that key has them.
+/// </summary>
+/// <remarks>
+/// The table may be ahead of the changes. If it has other values by now, the changes that wrote them follow.
+/// </remarks>
 internal sealed class LargeValues(Server server, IPluginContext context) : IAsyncDisposable
 {
-    /// <summary>About ten seconds. The wait has an end, because a commit may be waiting for this connector as its synchronous standby.</summary>
+    /// <summary>
+    /// About ten seconds. The wait has an end, because a commit may be waiting for this connector as its synchronous
+    /// standby.
+    /// </summary>
     private const int VisibilityTries = 1000;
 
     private NpgsqlConnection? _connection;
     private bool _isVisible;
 
-    /// <summary>Fills in <paramref name="values"/>. What cannot be read stays unavailable, and the status says so.</summary>
+    /// <summary>
+    /// Fills in <paramref name="values"/>. What cannot be read stays unavailable, and the status says so.
+    /// </summary>
     public async Task CompleteAsync(
-        RelationMessage relation, CapturedTable table, string?[] values, uint transaction, CancellationToken cancellation)
+        RelationMessage relation,
+        CapturedTable table,
+        string?[] values,
+        uint transaction,
+        CancellationToken cancellation)
     {
         if (_connection is null)
         {
             _connection = await server.OpenAsync(cancellation);
-            _isVisible = await Visibility.WaitAsync(_connection, visibility => visibility.HasEnded(transaction), VisibilityTries, cancellation);
+            _isVisible = await Visibility.WaitAsync(
+                _connection, visibility => visibility.HasEnded(transaction), VisibilityTries, cancellation);
             await Slots.RunAsync(_connection, "SET row_security = off", cancellation);
         }
 
@@ -37,7 +51,8 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
         catch (PostgresException e) when (RowQuery.IsMissing(e))
         {
-            throw new RetriableException($"{table.SchemaName}.{table.Name} was altered while it was read: {e.MessageText}", e);
+            throw new RetriableException(
+                $"{table.SchemaName}.{table.Name} was altered while it was read: {e.MessageText}", e);
         }
         catch (PostgresException e) when (!Server.IsTransient(e))
         {
@@ -57,7 +72,11 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
 
     /// <returns>Why values stay unavailable, if they do although the row may still exist.</returns>
     private static async Task<string?> ReadMissingValuesAsync(
-        NpgsqlConnection connection, RelationMessage relation, CapturedTable table, string?[] values, CancellationToken cancellation)
+        NpgsqlConnection connection,
+        RelationMessage relation,
+        CapturedTable table,
+        string?[] values,
+        CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(
             $"SELECT CASE relkind WHEN 'p' THEN '' ELSE 'ONLY ' END || oid::regclass FROM pg_catalog.pg_class WHERE oid = '{relation.RelationId}'",
@@ -67,7 +86,8 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
             return null;
         }
 
-        var currentColumns = await TableCatalog.FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
+        var currentColumns = await TableCatalog.FindColumnsAsync(
+            connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
         var key = Column.GetKeyColumns(currentColumns);
         var keyValues = table.KeyValuesOf(values);
         if (key.Count != keyValues.Length)
@@ -85,7 +105,8 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
                 continue;
             }
 
-            var current = currentColumns.Find(column => column.Name == sent.ColumnName && column.Type == sent.DataTypeId);
+            var current = currentColumns.Find(
+                column => column.Name == sent.ColumnName && column.Type == sent.DataTypeId);
             if (current is null)
             {
                 hasAlteredColumn = true;

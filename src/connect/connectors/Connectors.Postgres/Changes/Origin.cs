@@ -3,7 +3,9 @@ using System.Globalization;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>The log position and time of a change, for the field <c>source</c> of its record.</summary>
-/// <param name="Snapshot">The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.</param>
+/// <param name="Snapshot">
+/// The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.
+/// </param>
 internal sealed record Origin(string Snapshot, long? Transaction, ulong Lsn, ulong? Commit, long TimeUs)
 {
     private const string Connector = "postgresql";

@@ -3,21 +3,30 @@ using System.Globalization;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// How far the database's log was read. Stored offsets have Debezium's form, so that each connector can continue where the other stopped.
+/// How far the database's log was read. Stored offsets have Debezium's form, so that each connector can continue where
+/// the other stopped.
 /// </summary>
 /// <param name="Commit">The end of the last transaction that was read in full. The server starts there.</param>
 /// <param name="Lsn">The log position of the last change.</param>
 /// <param name="Transaction">The transaction of that change.</param>
-/// <param name="Count">How many changes of that transaction were read; null where an offset of Debezium does not say.</param>
+/// <param name="Count">
+/// How many changes of that transaction were read; null where an offset of Debezium does not say.
+/// </param>
 /// <param name="TimeUs">When it was committed, in microseconds since 1970.</param>
 /// <param name="IsSnapshot">Whether the record is a row of a snapshot.</param>
 /// <param name="IsComplete">Whether no more snapshot rows follow.</param>
 /// <param name="LeadsSlot">
-/// Whether a commit is confirmed to the slot only after its offset is stored. If the slot is ahead nevertheless, another reader has moved it.
-/// Debezium does not promise that.
+/// Whether a commit is confirmed to the slot only after its offset is stored. If the slot is ahead nevertheless,
+/// another reader has moved it. Debezium does not promise that.
 /// </param>
 internal sealed record Position(
-    ulong Commit, ulong Lsn, long? Transaction = null, int? Count = null, long? TimeUs = null, bool IsSnapshot = false, bool IsComplete = true,
+    ulong Commit,
+    ulong Lsn,
+    long? Transaction = null,
+    int? Count = null,
+    long? TimeUs = null,
+    bool IsSnapshot = false,
+    bool IsComplete = true,
     bool LeadsSlot = true)
 {
     private const string LsnKey = "lsn";
@@ -54,7 +63,9 @@ internal sealed record Position(
         {
             try
             {
-                return offset.GetValueOrDefault(key) is { } value ? Convert.ToInt64(value, CultureInfo.InvariantCulture) : null;
+                return offset.GetValueOrDefault(key) is { } value
+                    ? Convert.ToInt64(value, CultureInfo.InvariantCulture)
+                    : null;
             }
             catch (Exception e) when (e is FormatException or InvalidCastException or OverflowException)
             {
@@ -64,7 +75,8 @@ internal sealed record Position(
     }
 
     /// <summary>
-    /// Advances to <paramref name="lsn"/>, up to which no transaction to be read ends. The progress in an unfinished transaction is kept.
+    /// Advances to <paramref name="lsn"/>, up to which no transaction to be read ends. The progress in an unfinished
+    /// transaction is kept.
     /// </summary>
     public Position Advance(ulong lsn)
     {

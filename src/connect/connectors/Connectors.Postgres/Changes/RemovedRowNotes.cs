@@ -1,6 +1,8 @@
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Says in the status which topics may have rows that their tables have lost. The stream and the listing both call it.</summary>
+/// <summary>
+/// Says in the status which topics may have rows that their tables have lost. The stream and the listing both call it.
+/// </summary>
 internal sealed class RemovedRowNotes(IPluginContext context)
 {
     private readonly Lock _lock = new();

@@ -7,9 +7,16 @@ namespace Milena.Connectors.Postgres;
 /// <param name="Before">The old row, or only its key; null if the server has sent neither.</param>
 /// <param name="IsBeforeWhole">Whether that is the whole old row of an update.</param>
 internal sealed record RowChange(
-    RelationMessage Relation, CapturedTable Table, string Operation, string?[]? Before, string?[]? After, bool IsBeforeWhole = false)
+    RelationMessage Relation,
+    CapturedTable Table,
+    string Operation,
+    string?[]? Before,
+    string?[]? After,
+    bool IsBeforeWhole = false)
 {
-    /// <summary>An insert may lack large values too: a row filter turns an update into one when the row enters the filter.</summary>
+    /// <summary>
+    /// An insert may lack large values too: a row filter turns an update into one when the row enters the filter.
+    /// </summary>
     public bool LacksValuesOfNewKey
     {
         get
@@ -30,7 +37,9 @@ internal sealed record RowChange(
 
     /// <param name="find">The table for an operation; null if that is left out.</param>
     public static async ValueTask<IReadOnlyList<RowChange>> ReadAsync(
-        PgOutputReplicationMessage message, Func<RelationMessage, string, CapturedTable?> find, CancellationToken cancellation)
+        PgOutputReplicationMessage message,
+        Func<RelationMessage, string, CapturedTable?> find,
+        CancellationToken cancellation)
     {
         switch (message)
         {
@@ -76,7 +85,8 @@ internal sealed record RowChange(
     }
 
     /// <param name="offset">From before the change.</param>
-    public IReadOnlyList<SourceRecord> ToRecords(TransactionRecords transaction, Struct source, IReadOnlyDictionary<string, object?> offset) =>
+    public IReadOnlyList<SourceRecord> ToRecords(
+        TransactionRecords transaction, Struct source, IReadOnlyDictionary<string, object?> offset) =>
         Operation switch
         {
             "c" => transaction.Insert(Table, After!, source, offset),

@@ -26,7 +26,10 @@ internal static class Slots
     /// <exception cref="ConnectException">The slot belongs to another plug-in or database.</exception>
     public static async Task<Slot?> FindAsync(NpgsqlConnection connection, string name, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand(Query, connection) { Parameters = { new NpgsqlParameter { Value = name } } };
+        await using var command = new NpgsqlCommand(Query, connection)
+        {
+            Parameters = { new NpgsqlParameter { Value = name } },
+        };
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         if (!await reader.ReadAsync(cancellation))
         {
@@ -50,18 +53,22 @@ internal static class Slots
     public static async Task<ulong> FindEndOfLogAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(
-            "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END", connection);
+            "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END",
+            connection);
         return (ulong)(NpgsqlLogSequenceNumber)(await command.ExecuteScalarAsync(cancellation))!;
     }
 
     public static Task DropAsync(NpgsqlConnection connection, string name, CancellationToken cancellation) =>
         RunAsync(connection, $"SELECT pg_drop_replication_slot('{name}')", cancellation);
 
-    /// <summary>Creates the publication if it is missing, and keeps a filtered one in line with the include and exclude lists.</summary>
+    /// <summary>
+    /// Creates the publication if it is missing, and keeps a filtered one in line with the include and exclude lists.
+    /// </summary>
     public static async Task EnsurePublicationAsync(
         NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand("SELECT 1 FROM pg_catalog.pg_publication WHERE pubname = $1", connection)
+        await using var command = new NpgsqlCommand(
+            "SELECT 1 FROM pg_catalog.pg_publication WHERE pubname = $1", connection)
         {
             Parameters = { new NpgsqlParameter { Value = settings.Publication } }
         };
@@ -89,7 +96,11 @@ internal static class Slots
     }
 
     private static async Task CreatePublicationAsync(
-        NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, bool exists, CancellationToken cancellation)
+        NpgsqlConnection connection,
+        CaptureSettings settings,
+        TableCatalog catalog,
+        bool exists,
+        CancellationToken cancellation)
     {
         var publication = Quote(settings.Publication);
         var options = settings.PublishesThroughRoot ? " WITH (publish_via_partition_root = true)" : "";
@@ -113,12 +124,15 @@ internal static class Slots
                         $"No table is let through by {ChangeConfig.TableInclude} and the other lists: there is nothing to publish.");
                 }
 
-                var names = string.Join(", ", tables.Select(table => $"ONLY {Quote(table.Schema)}.{Quote(table.Name)}"));
+                var names = string.Join(
+                    ", ", tables.Select(table => $"ONLY {Quote(table.Schema)}.{Quote(table.Name)}"));
                 if (!exists)
                 {
-                    await RunAsync(connection, $"CREATE PUBLICATION {publication} FOR TABLE {names}{options}", cancellation);
+                    await RunAsync(
+                        connection, $"CREATE PUBLICATION {publication} FOR TABLE {names}{options}", cancellation);
                 }
-                else if (!tables.SetEquals(await ListPublishedTablesAsync(connection, settings.Publication, cancellation)))
+                else if (!tables.SetEquals(
+                    await ListPublishedTablesAsync(connection, settings.Publication, cancellation)))
                 {
                     await RunAsync(connection, $"ALTER PUBLICATION {publication} SET TABLE {names}", cancellation);
                 }
@@ -130,7 +144,10 @@ internal static class Slots
     private static async Task<HashSet<(string Schema, string Name)>> ListPublishedTablesAsync(
         NpgsqlConnection connection, string publication, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand(PublicationTables, connection) { Parameters = { new NpgsqlParameter { Value = publication } } };
+        await using var command = new NpgsqlCommand(PublicationTables, connection)
+        {
+            Parameters = { new NpgsqlParameter { Value = publication } },
+        };
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         var tables = new HashSet<(string, string)>();
         while (await reader.ReadAsync(cancellation))

@@ -5,12 +5,17 @@ namespace Milena.Connectors.Postgres;
 
 /// <summary>Reads a consistent snapshot of the existing rows.</summary>
 /// <remarks>
-/// A snapshot does not protect against DDL: a table that was rewritten or emptied since looks empty to it. Locks on all tables would hold up
-/// migrations, and the queries behind those, for the whole snapshot. So each table is locked only for its turn, and one that was altered by then
-/// is left to an incremental snapshot.
+/// A snapshot does not protect against DDL: a table that was rewritten or emptied since looks empty to it. Locks on all
+/// tables would hold up migrations, and the queries behind those, for the whole snapshot. So each table is locked only
+/// for its turn, and one that was altered by then is left to an incremental snapshot.
 /// </remarks>
 internal sealed class Snapshot(
-    Server server, CaptureSettings settings, TableCatalog catalog, Envelope envelope, ISourceTaskContext context, SnapshotProgress progress)
+    Server server,
+    CaptureSettings settings,
+    TableCatalog catalog,
+    Envelope envelope,
+    ISourceTaskContext context,
+    SnapshotProgress progress)
 {
     private const string Subject = "snapshot";
 
@@ -22,25 +27,32 @@ internal sealed class Snapshot(
         """;
 
     /// <param name="exported">
-    /// The snapshot exported when the slot was created, so that its changes start directly after the rows; null for the current state.
+    /// The snapshot exported when the slot was created, so that its changes start directly after the rows; null for the
+    /// current state.
     /// </param>
     public static async Task BeginAsync(NpgsqlConnection connection, string? exported, CancellationToken cancellation)
     {
         await Slots.RunAsync(connection, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", cancellation);
         var takeSnapshot = exported is null ? "SELECT 1" : $"SET TRANSACTION SNAPSHOT '{exported}'";
         await Slots.RunAsync(connection, takeSnapshot, cancellation);
-        // Make the server refuse the query if a policy hides rows from the user. Otherwise they would be silently missing,
-        // while their changes arrive.
+        // Make the server refuse the query if a policy hides rows from the user. Otherwise they would be silently
+        // missing, while their changes arrive.
         await Slots.RunAsync(connection, "SET LOCAL row_security = off", cancellation);
     }
 
-    /// <summary>Waits as the creation of a slot does. A running transaction may have written to a table before that was published.</summary>
-    public static async Task WaitForWritersAsync(NpgsqlConnection connection, IPluginContext context, CancellationToken cancellation)
+    /// <summary>
+    /// Waits as the creation of a slot does. A running transaction may have written to a table before that was
+    /// published.
+    /// </summary>
+    public static async Task WaitForWritersAsync(
+        NpgsqlConnection connection, IPluginContext context, CancellationToken cancellation)
     {
         var next = (await Visibility.ReadAsync(connection, cancellation)).Next;
         while (await Visibility.ReadAsync(connection, cancellation) is { Oldest: var oldest } && oldest < next)
         {
-            context.ReportStatus(Subject, $"The snapshot begins when the transaction {(uint)oldest} has ended (backend_xid in pg_stat_activity).");
+            context.ReportStatus(
+                Subject,
+                $"The snapshot begins when the transaction {(uint)oldest} has ended (backend_xid in pg_stat_activity).");
             await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
         }
     }
@@ -49,10 +61,11 @@ internal sealed class Snapshot(
     /// <param name="connection">In the transaction of <see cref="BeginAsync"/>.</param>
     /// <param name="publication">Null for the tables of the database, if no changes follow.</param>
     /// <param name="isRepeated">
-    /// Whether the changes since an earlier run's offset follow. They would overwrite rows that DDL has brought since, so tables that are new or
-    /// rewritten are left to an incremental snapshot.
+    /// Whether the changes since an earlier run's offset follow. They would overwrite rows that DDL has brought since,
+    /// so tables that are new or rewritten are left to an incremental snapshot.
     /// </param>
-    public async Task<List<StoredTable>> ListAsync(NpgsqlConnection connection, string? publication, bool isRepeated, CancellationToken cancellation)
+    public async Task<List<StoredTable>> ListAsync(
+        NpgsqlConnection connection, string? publication, bool isRepeated, CancellationToken cancellation)
     {
         var listed = await StoredTable.ListAsync(connection, settings, publication, cancellation);
         var tables = listed.FindAll(table => settings.HasRows(table.Schema, table.Name));
@@ -72,7 +85,8 @@ internal sealed class Snapshot(
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         var transaction = (await Visibility.ReadAsync(connection, cancellation)).End;
-        await foreach (var row in SnapshotRow.MarkAsync(ReadTablesAsync(connection, tables, hasChanges, cancellation), cancellation))
+        await foreach (var row in SnapshotRow.MarkAsync(
+            ReadTablesAsync(connection, tables, hasChanges, cancellation), cancellation))
         {
             var origin = new Origin(row.Mark, transaction, position.Lsn, null, Envelope.NowUs);
             var key = row.Table.KeyOf(row.Values);
@@ -92,9 +106,13 @@ internal sealed class Snapshot(
     }
 
     private async IAsyncEnumerable<SnapshotRow> ReadTablesAsync(
-        NpgsqlConnection connection, List<StoredTable> tables, bool hasChanges, [EnumeratorCancellation] CancellationToken cancellation)
+        NpgsqlConnection connection,
+        List<StoredTable> tables,
+        bool hasChanges,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
-        // Rows without a key are locked from the start, because a later read would repeat rows that have also come as changes.
+        // Rows without a key are locked from the start, because a later read would repeat rows that have also come as
+        // changes.
         foreach (var table in tables.Where(table => hasChanges && table.KeyOrder is null))
         {
             await TryLockAsync(connection, table, cancellation);
@@ -103,7 +121,10 @@ internal sealed class Snapshot(
         await Slots.RunAsync(connection, "SAVEPOINT turn", cancellation);
         await using var current = await server.OpenAsync(cancellation);
         // This connection is idle while a table is read, which may take hours.
-        await Slots.RunAsync(current, "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout'", cancellation);
+        await Slots.RunAsync(
+            current,
+            "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout'",
+            cancellation);
         (uint Oid, CapturedTable Table, List<Column> Columns)? described = null;
         foreach (var (index, table) in tables.Index())
         {
@@ -142,11 +163,14 @@ internal sealed class Snapshot(
         }
     }
 
-    /// <summary>Reads an altered table as it is now: under its new name, or the table that has taken its name.</summary>
+    /// <summary>
+    /// Reads an altered table as it is now: under its new name, or the table that has taken its name.
+    /// </summary>
     private async IAsyncEnumerable<SnapshotRow> ReadAlteredTableAsync(
         NpgsqlConnection connection, StoredTable altered, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await Slots.RunAsync(connection, "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL row_security = off", cancellation);
+        await Slots.RunAsync(
+            connection, "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL row_security = off", cancellation);
         foreach (var table in await StoredTable.ListAsync(connection, settings, null, cancellation))
         {
             var isSame = (table.Oid, table.StorageOid) == (altered.Oid, altered.StorageOid);
@@ -155,7 +179,8 @@ internal sealed class Snapshot(
             {
                 await RowQuery.LockAsync(connection, table, cancellation);
                 var (captured, columns) = await catalog.DescribeAsync(connection, table, cancellation);
-                await foreach (var values in new RowQuery(table.From, columns, table.Filter).ReadAsync(connection, cancellation))
+                await foreach (var values in new RowQuery(table.From, columns, table.Filter)
+                    .ReadAsync(connection, cancellation))
                 {
                     yield return new SnapshotRow(captured, values);
                 }
@@ -166,7 +191,8 @@ internal sealed class Snapshot(
     }
 
     /// <returns>False if no table has that name any more.</returns>
-    private static async Task<bool> TryLockAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    private static async Task<bool> TryLockAsync(
+        NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
         await Slots.RunAsync(connection, "SAVEPOINT locking", cancellation);
         try
@@ -194,11 +220,16 @@ internal sealed class Snapshot(
         return snapshotDefinition == currentDefinition;
     }
 
-    private static async Task<string?> FindDefinitionAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
+    private static async Task<string?> FindDefinitionAsync(
+        NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
         await using var command = new NpgsqlCommand(DefinitionSql, connection)
         {
-            Parameters = { new NpgsqlParameter { Value = (long)table.Oid }, new NpgsqlParameter { Value = (long)table.StorageOid } }
+            Parameters =
+            {
+                new NpgsqlParameter { Value = (long)table.Oid },
+                new NpgsqlParameter { Value = (long)table.StorageOid },
+            }
         };
         return await command.ExecuteScalarAsync(cancellation) as string;
     }

@@ -2,7 +2,9 @@ using Npgsql;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Says which tables of the settings are not read. The server gives no sign when a table leaves the publication.</summary>
+/// <summary>
+/// Says which tables of the settings are not read. The server gives no sign when a table leaves the publication.
+/// </summary>
 internal sealed class UnreadTables(Server server, CaptureSettings settings, IPluginContext context)
 {
     private const string Subject = "tables";
@@ -11,7 +13,9 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
     private readonly KeyNotes _keys = new(context);
     private (string? Sentence, bool IsFailure)? _reported;
 
-    /// <summary>Polls the publication until cancelled. It uses its own connection, so that a slow response delays no change.</summary>
+    /// <summary>
+    /// Polls the publication until cancelled. It uses its own connection, so that a slow response delays no change.
+    /// </summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
@@ -31,7 +35,9 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
                 // A reported failure stays until a successful listing clears it.
                 if (_reported is not { IsFailure: true })
                 {
-                    ReportIfChanged($"The tables of the publication {settings.Publication} cannot be listed: {e.Message}", isFailure: false);
+                    ReportIfChanged(
+                        $"The tables of the publication {settings.Publication} cannot be listed: {e.Message}",
+                        isFailure: false);
                 }
             }
         }
@@ -40,7 +46,9 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
     /// <param name="publication">Null where no changes are read.</param>
     public async Task ReportAsync(NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
-        _keys.Report(await StoredTable.ListAsync(connection, settings, publication, cancellation), hasChanges: publication is not null);
+        _keys.Report(
+            await StoredTable.ListAsync(connection, settings, publication, cancellation),
+            hasChanges: publication is not null);
         var tables = await _catalog.ListAsync(connection, publication, cancellation);
         var unused = settings.FindUnused(tables);
         var isFailure = false;
@@ -59,7 +67,9 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
         }
 
         var place = publication is null ? "the database" : $"the publication {publication}";
-        var fix = isFailure ? $" ALTER PUBLICATION {publication} ADD TABLE adds one; its changes until then are not read." : "";
+        var fix = isFailure
+            ? $" ALTER PUBLICATION {publication} ADD TABLE adds one; its changes until then are not read."
+            : "";
         string? message = null;
         if (unused.Count > 0)
         {

@@ -2,13 +2,18 @@ using Npgsql;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Which transactions have ended for queries. A commit is in the log before that, for long if it waits for a synchronous standby.</summary>
+/// <summary>
+/// Which transactions have ended for queries. A commit is in the log before that, for long if it waits for a
+/// synchronous standby.
+/// </summary>
 /// <param name="Oldest">All transactions before this one have ended.</param>
 /// <param name="End">None from this one on has ended.</param>
 /// <param name="Next">The next transaction that writes gets this id.</param>
 internal sealed record Visibility(long Oldest, long End, long Next, long[] Running)
 {
-    /// <summary>The age of an id is its distance from the next one. That finds the next id without taking it, also on a standby.</summary>
+    /// <summary>
+    /// The age of an id is its distance from the next one. That finds the next id without taking it, also on a standby.
+    /// </summary>
     private const string Query = """
         SELECT txid_snapshot_xmin(s), txid_snapshot_xmax(s), txid_snapshot_xmax(s) + age((txid_snapshot_xmax(s) % 4294967296)::text::xid),
           ARRAY(SELECT txid_snapshot_xip(s))
@@ -30,11 +35,13 @@ internal sealed record Visibility(long Oldest, long End, long Next, long[] Runni
         await using var command = new NpgsqlCommand(Query, connection);
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         await reader.ReadAsync(cancellation);
-        return new Visibility(reader.GetInt64(0), reader.GetInt64(1), reader.GetInt64(2), reader.GetFieldValue<long[]>(3));
+        return new Visibility(
+            reader.GetInt64(0), reader.GetInt64(1), reader.GetInt64(2), reader.GetFieldValue<long[]>(3));
     }
 
     /// <returns>Whether the condition has come true within so many queries, 10 ms apart.</returns>
-    public static async Task<bool> WaitAsync(NpgsqlConnection connection, Func<Visibility, bool> condition, int tries, CancellationToken cancellation)
+    public static async Task<bool> WaitAsync(
+        NpgsqlConnection connection, Func<Visibility, bool> condition, int tries, CancellationToken cancellation)
     {
         while (!condition(await ReadAsync(connection, cancellation)))
         {

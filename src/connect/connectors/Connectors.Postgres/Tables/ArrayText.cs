@@ -6,7 +6,9 @@ namespace Milena.Connectors.Postgres;
 internal static class ArrayText
 {
     /// <returns>The text of each element; null for null.</returns>
-    /// <exception cref="DataException">The array has several dimensions, for which Connect's data have no type.</exception>
+    /// <exception cref="DataException">
+    /// The array has several dimensions, for which Connect's data have no type.
+    /// </exception>
     public static IEnumerable<string?> Read(string text)
     {
         // An array that does not begin at 1 says so: [0:2]={1,2,3}.

@@ -6,7 +6,9 @@ internal sealed record Column(string Name, uint Type, int Modifier, bool IsNeede
 {
     public short Number { get; init; }
 
-    /// <summary>Empty for an ordinary column, <c>s</c> for a stored and <c>v</c> for a virtual generated column.</summary>
+    /// <summary>
+    /// Empty for an ordinary column, <c>s</c> for a stored and <c>v</c> for a virtual generated column.
+    /// </summary>
     public string Generated { get; init; } = "";
 
     /// <summary>The name of its type, or of the base type of its domain, without a length.</summary>

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Reads column defaults that are constants. Other defaults are not evaluated, because they may call user-defined functions.</summary>
+/// <summary>
+/// Reads column defaults that are constants. Other defaults are not evaluated, because they may call user-defined
+/// functions.
+/// </summary>
 internal static partial class ColumnDefault
 {
     private static readonly string[] ExactNumberTypes = ["smallint", "integer", "bigint", "numeric"];

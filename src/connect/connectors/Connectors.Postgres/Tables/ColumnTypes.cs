@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>The schemas that Debezium gives to PostgreSQL's types. Other types become strings in the server's text format.</summary>
+/// <summary>
+/// The schemas that Debezium gives to PostgreSQL's types. Other types become strings in the server's text format.
+/// </summary>
 internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settings)
 {
     private const int NoModifier = -1;
@@ -11,7 +13,9 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
     private const decimal DaysPerMonth = 365.25m / 12;
 
     private static readonly Schema VariableDecimal = Schema.OfStruct(
-        "io.debezium.data.VariableScaleDecimal", new Field("scale", Schema.Int32), new Field("value", Schema.Bytes)) with
+        "io.debezium.data.VariableScaleDecimal",
+        new Field("scale", Schema.Int32),
+        new Field("value", Schema.Bytes)) with
     {
         Version = 1,
         Doc = "Variable scaled decimal",
@@ -41,7 +45,8 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
 
         if (type.Labels.Count > 0)
         {
-            return CreateStringType(Named(Schema.String, "io.debezium.data.Enum", ("allowed", string.Join(',', type.Labels))));
+            return CreateStringType(
+                Named(Schema.String, "io.debezium.data.Enum", ("allowed", string.Join(',', type.Labels))));
         }
 
         return CreateTypeByName(type.Name, modifier);
@@ -56,9 +61,13 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         "float4" => new ColumnType(Schema.Float32, text => float.Parse(text, CultureInfo.InvariantCulture), 0f),
         "float8" => new ColumnType(Schema.Float64, text => ReadDouble(text), 0d),
         "numeric" => CreateNumericType(modifier),
-        "money" => Decimal(2, null, text => text.Replace("$", "", StringComparison.Ordinal).Replace(",", "", StringComparison.Ordinal)),
+        "money" => Decimal(
+            2,
+            null,
+            text => text.Replace("$", "", StringComparison.Ordinal).Replace(",", "", StringComparison.Ordinal)),
         "json" or "jsonb" => CreateStringType(Named(Schema.String, "io.debezium.data.Json")),
-        "hstore" => new ColumnType(Named(Schema.String, "io.debezium.data.Json"), HstoreText.ToJson, "{}", _unavailable),
+        "hstore" =>
+            new ColumnType(Named(Schema.String, "io.debezium.data.Json"), HstoreText.ToJson, "{}", _unavailable),
         "xml" => CreateStringType(Named(Schema.String, "io.debezium.data.Xml")),
         "uuid" => CreateStringType(Named(Schema.String, "io.debezium.data.Uuid")),
         "ltree" => CreateStringType(Named(Schema.String, "io.debezium.data.Ltree")),
@@ -67,10 +76,14 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         "bit" or "varbit" => CreateBitsType(modifier),
         "point" => new ColumnType(Point, ReadPoint, PointOf(0, 0)),
         "date" or "time" or "timestamp" => Time(name, modifier),
-        "timetz" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTime"), SpanText.ConvertZonedTimeToUtc, "00:00:00Z"),
-        "timestamptz" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTimestamp"), TimeText.ZonedTimestamp, "1970-01-01T00:00:00Z"),
-        "interval" when _hasNumericIntervals => new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroDuration"), ReadDuration, 0L),
-        "interval" => new ColumnType(Named(Schema.String, "io.debezium.time.Interval"), WriteInterval, "P0Y0M0DT0H0M0S"),
+        "timetz" => new ColumnType(
+            Named(Schema.String, "io.debezium.time.ZonedTime"), SpanText.ConvertZonedTimeToUtc, "00:00:00Z"),
+        "timestamptz" => new ColumnType(
+            Named(Schema.String, "io.debezium.time.ZonedTimestamp"), TimeText.ZonedTimestamp, "1970-01-01T00:00:00Z"),
+        "interval" when _hasNumericIntervals =>
+            new ColumnType(Named(Schema.Int64, "io.debezium.time.MicroDuration"), ReadDuration, 0L),
+        "interval" =>
+            new ColumnType(Named(Schema.String, "io.debezium.time.Interval"), WriteInterval, "P0Y0M0DT0H0M0S"),
         _ => CreateStringType(Schema.String),
     };
 
@@ -85,7 +98,8 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
     private ColumnType CreateStringType(Schema schema) => new(schema, text => text, "", _unavailable);
 
     /// <summary>
-    /// The type of an array, whose elements may always be null. In arrays of numbers, the placeholder becomes its character codes, as in Debezium.
+    /// The type of an array, whose elements may always be null. In arrays of numbers, the placeholder becomes its
+    /// character codes, as in Debezium.
     /// </summary>
     private ColumnType CreateArrayType(ColumnType element)
     {

@@ -4,10 +4,15 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Converts a value of the hstore extension to JSON: <c>"a"=>"1", "b"=>NULL</c> becomes <c>{"a":"1","b":null}</c>.</summary>
+/// <summary>
+/// Converts a value of the hstore extension to JSON: <c>"a"=>"1", "b"=>NULL</c> becomes <c>{"a":"1","b":null}</c>.
+/// </summary>
 internal static partial class HstoreText
 {
-    private static readonly JsonSerializerOptions RelaxedEscaping = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions RelaxedEscaping = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     public static string ToJson(string text)
     {

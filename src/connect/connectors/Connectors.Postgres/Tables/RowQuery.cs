@@ -11,14 +11,18 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
     private readonly List<string?> _parameters = [];
     private string _order = "";
 
-    /// <summary>Locks a table against ALTER, DROP and TRUNCATE. Unlike LOCK TABLE, a query needs only the right to read some column.</summary>
+    /// <summary>
+    /// Locks a table against ALTER, DROP and TRUNCATE. Unlike LOCK TABLE, a query needs only the right to read some
+    /// column.
+    /// </summary>
     public static Task LockAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation) =>
         Slots.RunAsync(connection, $"SELECT FROM {table.From} LIMIT 0", cancellation);
 
     /// <summary>Whether an error says that a table or a column does not exist.</summary>
     public static bool IsMissing(Exception error) => error is PostgresException
     {
-        SqlState: PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName or PostgresErrorCodes.UndefinedColumn
+        SqlState: PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName
+            or PostgresErrorCodes.UndefinedColumn
     };
 
     /// <summary>Compares the key with values, if there are any.</summary>
@@ -27,7 +31,8 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
         if (values is not null)
         {
             var parameters = key.Select((column, index) => $"${_parameters.Count + index + 1}::{column.BaseType}");
-            _conditions.Add($"({string.Join(", ", key.Select(CastToBaseType))}) {comparison} ({string.Join(", ", parameters)})");
+            _conditions.Add(
+                $"({string.Join(", ", key.Select(CastToBaseType))}) {comparison} ({string.Join(", ", parameters)})");
             _parameters.AddRange(values);
         }
 
@@ -35,8 +40,8 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
     }
 
     /// <remarks>
-    /// The order names its operator, so that it is the order of <see cref="Where"/>. A type's own order may be another one, if its operators are
-    /// not in the search path.
+    /// The order names its operator, so that it is the order of <see cref="Where"/>. A type's own order may be another
+    /// one, if its operators are not in the search path.
     /// </remarks>
     public RowQuery Take(IReadOnlyList<Column> key, bool isDescending, int count)
     {
@@ -46,14 +51,16 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
         return this;
     }
 
-    public async IAsyncEnumerable<string?[]> ReadAsync(NpgsqlConnection connection, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<string?[]> ReadAsync(
+        NpgsqlConnection connection, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var where = _conditions.Count == 0 ? "" : $" WHERE {string.Join(" AND ", _conditions)}";
         var query = $"SELECT {string.Join(", ", columns.Select(column => Slots.Quote(column.Name)))} FROM {from}{where}{_order}";
         await using var command = new NpgsqlCommand(query, connection) { AllResultTypesAreUnknown = true };
         foreach (var value in _parameters)
         {
-            command.Parameters.Add(new NpgsqlParameter { Value = (object?)value ?? DBNull.Value, NpgsqlDbType = NpgsqlDbType.Unknown });
+            command.Parameters.Add(
+                new NpgsqlParameter { Value = (object?)value ?? DBNull.Value, NpgsqlDbType = NpgsqlDbType.Unknown });
         }
 
         await using var reader = await command.ExecuteReaderAsync(cancellation);

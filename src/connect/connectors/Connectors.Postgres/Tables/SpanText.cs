@@ -33,7 +33,8 @@ internal static partial class SpanText
             throw new DataException($"'{text}' is no interval.");
         }
 
-        return ((int)ParsePart(1), (int)ParsePart(2), (int)ParsePart(3), (long)ParsePart(4), (int)ParsePart(5), ParsePart(6));
+        return ((int)ParsePart(1), (int)ParsePart(2), (int)ParsePart(3), (long)ParsePart(4), (int)ParsePart(5),
+            ParsePart(6));
 
         decimal ParsePart(int group)
         {
@@ -43,7 +44,8 @@ internal static partial class SpanText
         }
     }
 
-    private static int ParseNumber(ReadOnlySpan<char> text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+    private static int ParseNumber(ReadOnlySpan<char> text) =>
+        int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
 
     [GeneratedRegex(@"^P(?:(-?\d+)Y)?(?:(-?\d+)M)?(?:(-?\d+)D)?(?:T(?:(-?\d+)H)?(?:(-?\d+)M)?(?:(-?[\d.]+)S)?)?$")]
     private static partial Regex IntervalParts();

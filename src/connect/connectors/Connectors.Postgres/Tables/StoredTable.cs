@@ -3,20 +3,27 @@ using Npgsql;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>A table whose rows are read with one query. Each partition is one, also if its records have the name of the partitioned table.</summary>
+/// <summary>
+/// A table whose rows are read with one query. Each partition is one, also if its records have the name of the
+/// partitioned table.
+/// </summary>
 /// <param name="Oid">Of the table that names the records.</param>
 /// <param name="StorageOid">Of the table that has the rows.</param>
-/// <param name="From">The table as a query names it, without the tables that inherit from it: their changes go to their own topics.</param>
+/// <param name="From">
+/// The table as a query names it, without the tables that inherit from it: their changes go to their own topics.
+/// </param>
 /// <param name="Filter">The condition for its rows, if there is one.</param>
-internal sealed record StoredTable(string Schema, string Name, string Id, uint Oid, uint StorageOid, string From, string? Filter)
+internal sealed record StoredTable(
+    string Schema, string Name, string Id, uint Oid, uint StorageOid, string From, string? Filter)
     : ListedTable(Schema, Name, Id)
 {
     /// <summary>
-    /// The id has the publication's entry, which is new when a table has left and come back. A table counts as logged since its creation if the
-    /// publication had a place for it then, and it still has its first name and file: renaming or moving a table writes its row in pg_type, while
-    /// the row of a system column keeps the transaction and the command that created the table.
-    /// The version of the columns has the TOAST table, which SET UNLOGGED replaces and VACUUM FULL and TRUNCATE keep. The server refuses
-    /// SET UNLOGGED for a table that a publication names.
+    /// The id has the publication's entry, which is new when a table has left and come back. A table counts as logged
+    /// since its creation if the publication had a place for it then, and it still has its first name and file:
+    /// renaming or moving a table writes its row in pg_type, while the row of a system column keeps the transaction and
+    /// the command that created the table.
+    /// The version of the columns has the TOAST table, which SET UNLOGGED replaces and VACUUM FULL and TRUNCATE keep.
+    /// The server refuses SET UNLOGGED for a table that a publication names.
     /// </summary>
     private const string Query = $$"""
         WITH RECURSIVE publication AS (
@@ -76,13 +83,17 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
     /// <summary>For servers before version 15, which cannot publish a schema.</summary>
     private const string NoSchemas = "SELECT oid, xmin, oid AS schema FROM publication WHERE false";
 
-    /// <summary>The numbers of the columns in the publication's column list, between blanks; null without such a list.</summary>
+    /// <summary>
+    /// The numbers of the columns in the publication's column list, between blanks; null without such a list.
+    /// </summary>
     public string? ColumnList { get; init; }
 
     /// <summary>Whether the publication has stored generated columns, which it can since version 18.</summary>
     public bool HasGeneratedColumns { get; init; }
 
-    /// <summary>The columns of the key that the server does not send, if there are any. The records then have no key.</summary>
+    /// <summary>
+    /// The columns of the key that the server does not send, if there are any. The records then have no key.
+    /// </summary>
     public string? UnsentKeyColumns { get; init; }
 
     public bool HasDeferrableKey { get; init; }
@@ -116,7 +127,10 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
         var query = Query
             .Replace("{0}", schemasSql, StringComparison.Ordinal)
             .Replace("{1}", tablesSql, StringComparison.Ordinal);
-        await using var command = new NpgsqlCommand(query, connection) { Parameters = { new NpgsqlParameter { Value = publication ?? "" } } };
+        await using var command = new NpgsqlCommand(query, connection)
+        {
+            Parameters = { new NpgsqlParameter { Value = publication ?? "" } },
+        };
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         var tables = new List<StoredTable>();
         while (await reader.ReadAsync(cancellation))

@@ -8,7 +8,10 @@ namespace Milena.Connectors.Postgres;
 /// <summary>Asks the database for its tables.</summary>
 internal sealed class TableCatalog(Server server, CaptureSettings settings)
 {
-    /// <summary>Schema, name and row filter. The filter is read through JSON, so that it is null on older servers instead of an error.</summary>
+    /// <summary>
+    /// Schema, name and row filter. The filter is read through JSON, so that it is null on older servers instead of an
+    /// error.
+    /// </summary>
     public const string PublishedTables =
         "SELECT schemaname, tablename, to_jsonb(p) ->> 'rowfilter' FROM pg_catalog.pg_publication_tables p WHERE pubname = $1";
 
@@ -18,8 +21,8 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         """;
 
     /// <summary>
-    /// Joins the key <c>i</c> to a table <c>c</c>: the replica identity index, if a user has chosen one; else the primary key; else, as in
-    /// Debezium, the first unique index. Columns that an index only includes do not count.
+    /// Joins the key <c>i</c> to a table <c>c</c>: the replica identity index, if a user has chosen one; else the
+    /// primary key; else, as in Debezium, the first unique index. Columns that an index only includes do not count.
     /// </summary>
     public const string KeyIndex = """
         LEFT JOIN LATERAL (
@@ -34,7 +37,9 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     /// <summary>SQL for the attributes that determine the values of a column <c>a</c> and their order.</summary>
     public const string Signature = "concat_ws(' ', a.attnum, a.atttypid, a.atttypmod, a.attcollation)";
 
-    /// <summary>The columns of a table. <c>attmissingval</c> is the value for rows from before the column was added.</summary>
+    /// <summary>
+    /// The columns of a table. <c>attmissingval</c> is the value for rows from before the column was added.
+    /// </summary>
     private const string Columns = $"""
         SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, array_position(i.columns, a.attnum),
           pg_get_expr(d.adbin, d.adrelid), format_type(base.oid, -1), (a.attmissingval::text::text[])[1],
@@ -89,11 +94,15 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         var all = await FindColumnsAsync(connection, table.Oid, table.Schema, table.Name, cancellation);
         // A part of a key would give different rows the same key.
         var hasKey = Column.GetKeyColumns(all).TrueForAll(table.IsPublished);
-        var columns = all.Where(table.IsPublished).Select(column => hasKey ? column : column with { KeyPosition = null }).ToList();
+        var columns = all.Where(table.IsPublished)
+            .Select(column => hasKey ? column : column with { KeyPosition = null })
+            .ToList();
         return (await CreateCapturedTableAsync(connection, table.Schema, table.Name, columns, cancellation), columns);
     }
 
-    /// <summary>Describes a table as the server sends its rows. Nullability and defaults come from the current definition.</summary>
+    /// <summary>
+    /// Describes a table as the server sends its rows. Nullability and defaults come from the current definition.
+    /// </summary>
     /// <returns>Null for a table that the lists exclude.</returns>
     public async Task<CapturedTable?> DescribeAsync(RelationMessage relation, CancellationToken cancellation)
     {
@@ -103,11 +112,13 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         }
 
         await using var connection = await server.OpenAsync(cancellation);
-        var currentColumns = await FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
+        var currentColumns = await FindColumnsAsync(
+            connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
         var columnList = await FindColumnListAsync(connection, relation.RelationId, cancellation);
         var keys = FindKeys(relation, currentColumns, IsLeftOut);
         var columns = relation.Columns.Select(sent => DescribeSentColumn(sent, currentColumns, keys)).ToList();
-        return await CreateCapturedTableAsync(connection, relation.Namespace, relation.RelationName, columns, cancellation);
+        return await CreateCapturedTableAsync(
+            connection, relation.Namespace, relation.RelationName, columns, cancellation);
 
         bool IsLeftOut(Column column)
         {
@@ -133,10 +144,12 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     }
 
     /// <summary>
-    /// Finds the key columns and their order. The server marks the key columns as they were when the rows changed; if it marks all or none, the
-    /// current key is used. The current table also gives the order, in which a renamed column takes the remaining position.
+    /// Finds the key columns and their order. The server marks the key columns as they were when the rows changed; if
+    /// it marks all or none, the current key is used. The current table also gives the order, in which a renamed column
+    /// takes the remaining position.
     /// </summary>
-    private static Dictionary<string, int> FindKeys(RelationMessage relation, List<Column> currentColumns, Predicate<Column> isLeftOut)
+    private static Dictionary<string, int> FindKeys(
+        RelationMessage relation, List<Column> currentColumns, Predicate<Column> isLeftOut)
     {
         var sent = relation.Columns.Select(column => column.ColumnName).ToList();
         var marked = FindMarkedKeyColumns(relation);
@@ -200,7 +213,8 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     }
 
     /// <param name="number">
-    /// The table's OID, which survives a rename. A dropped table is looked up by name, because it may have been created again.
+    /// The table's OID, which survives a rename. A dropped table is looked up by name, because it may have been created
+    /// again.
     /// </param>
     public static async Task<List<Column>> FindColumnsAsync(
         NpgsqlConnection connection, uint number, string schema, string table, CancellationToken cancellation)
@@ -230,10 +244,14 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         var type = reader.GetFieldValue<uint>(1);
         var modifier = reader.GetInt32(2);
         var isRequired = reader.GetBoolean(3);
-        int? keyPosition = reader.IsDBNull(4) ? null : Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture);
+        int? keyPosition = reader.IsDBNull(4)
+            ? null
+            : Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture);
         var defaultSql = reader.IsDBNull(5) ? null : reader.GetString(5);
         var baseType = reader.GetString(6);
-        var defaultValue = defaultSql is null ? null : ColumnDefault.Read(defaultSql, baseType, modifier - LengthHeader);
+        var defaultValue = defaultSql is null
+            ? null
+            : ColumnDefault.Read(defaultSql, baseType, modifier - LengthHeader);
         if (defaultValue is null && !reader.IsDBNull(7))
         {
             defaultValue = reader.GetString(7);
@@ -249,7 +267,8 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     }
 
     /// <returns>The numbers of the columns to which the publication limits a table; null if it does not.</returns>
-    private async Task<short[]?> FindColumnListAsync(NpgsqlConnection connection, uint table, CancellationToken cancellation)
+    private async Task<short[]?> FindColumnListAsync(
+        NpgsqlConnection connection, uint table, CancellationToken cancellation)
     {
         if (connection.PostgreSqlVersion.Major < 15)
         {
@@ -265,7 +284,11 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     }
 
     private async Task<CapturedTable> CreateCapturedTableAsync(
-        NpgsqlConnection connection, string schema, string table, IReadOnlyList<Column> columns, CancellationToken cancellation)
+        NpgsqlConnection connection,
+        string schema,
+        string table,
+        IReadOnlyList<Column> columns,
+        CancellationToken cancellation)
     {
         if (!columns.All(column => _types.ContainsKey(column.Type)))
         {

@@ -7,7 +7,8 @@ namespace Milena.Connectors.Postgres;
 /// <param name="Base">The base type of a domain; 0 for other types.</param>
 /// <param name="BaseModifier">The length or precision that the domain gives to its base.</param>
 /// <param name="Labels">The labels of an enumeration.</param>
-internal sealed record DatabaseType(string Name, uint Element, uint Base, int BaseModifier, IReadOnlyList<string> Labels);
+internal sealed record DatabaseType(
+    string Name, uint Element, uint Base, int BaseModifier, IReadOnlyList<string> Labels);
 
 /// <summary>The types by their OIDs, which differ between databases except for built-in types.</summary>
 internal static class TypeCatalog
@@ -18,7 +19,8 @@ internal static class TypeCatalog
         FROM pg_catalog.pg_type t
         """;
 
-    public static async Task<IReadOnlyDictionary<uint, DatabaseType>> LoadAsync(NpgsqlConnection connection, CancellationToken cancellation)
+    public static async Task<IReadOnlyDictionary<uint, DatabaseType>> LoadAsync(
+        NpgsqlConnection connection, CancellationToken cancellation)
     {
         var types = new Dictionary<uint, DatabaseType>();
         await using var command = new NpgsqlCommand(Query, connection);

@@ -18,7 +18,8 @@ internal static class ConfigCheck
         }
 
         if (config.GetString(kind.Compression) != "none"
-            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) is FormatConfig.Avro or FormatConfig.Parquet)
+            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) is FormatConfig.Avro
+                or FormatConfig.Parquet)
         {
             yield return new ConfigProblem(
                 kind.Compression,
@@ -40,7 +41,8 @@ internal static class ConfigCheck
     /// <summary>Describes the defaults that were chosen, and the settings that have no effect.</summary>
     public static IEnumerable<(string Subject, string? Sentence)> Describe(ConfigValues config, StoreKind kind)
     {
-        yield return ("format", IsGiven(config, FormatConfig.Values) ? null : $"JSON, because {FormatConfig.Values} is not set.");
+        yield return ("format",
+            IsGiven(config, FormatConfig.Values) ? null : $"JSON, because {FormatConfig.Values} is not set.");
         yield return ("objects", DescribeCompletion(config));
         yield return ("settings", DescribeIgnored(config, SinkConfig.WithoutEffect.Concat(kind.WithoutEffect)));
     }

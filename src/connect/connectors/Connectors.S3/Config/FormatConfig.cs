@@ -71,11 +71,17 @@ internal static class FormatConfig
         },
         new(AvroCodec, ConfigType.String, "The compression within Avro's objects.")
         {
-            Default = "null", Importance = ConfigImportance.Low, Group = Group, AllowedValues = ["null", "deflate", "snappy"]
+            Default = "null",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            AllowedValues = ["null", "deflate", "snappy"]
         },
         new(ParquetCodec, ConfigType.String, "The compression within Parquet's objects.")
         {
-            Default = "snappy", Importance = ConfigImportance.Low, Group = Group, AllowedValues = [.. ParquetFormat.Codecs.Keys]
+            Default = "snappy",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            AllowedValues = [.. ParquetFormat.Codecs.Keys]
         },
         new(MetaData, ConfigType.Boolean, "Whether names and versions of Connect's types stand in Avro's schemas.")
         {

@@ -23,7 +23,12 @@ internal static class PartitionConfig
     private const string Group = "Partitioner";
 
     private static readonly Func<object, string?> ExtractorValidator = SinkConfig.OneOf(
-        "Wallclock", "Record", "RecordField", "WallclockTimestampExtractor", "RecordTimestampExtractor", "RecordFieldTimestampExtractor");
+        "Wallclock",
+        "Record",
+        "RecordField",
+        "WallclockTimestampExtractor",
+        "RecordTimestampExtractor",
+        "RecordFieldTimestampExtractor");
 
     public static IEnumerable<ConfigKey> Keys() =>
     [
@@ -56,7 +61,8 @@ internal static class PartitionConfig
         new(TimeZone, ConfigType.String, "The zone for folders and for rotate.schedule.interval.ms, such as Europe/Paris or +02:00.")
         {
             Default = "UTC", Group = Group,
-            FindProblem = value => Zones.Find((string)value) is null ? "There is no such time zone on this machine" : null
+            FindProblem = value =>
+                Zones.Find((string)value) is null ? "There is no such time zone on this machine" : null
         },
         new(Extractor, ConfigType.String, "The time of a record: Wallclock takes the time of writing, Record the record's own, RecordField a field.")
         {
@@ -70,7 +76,8 @@ internal static class PartitionConfig
         },
     ];
 
-    public static string GetPartitionerName(ConfigValues config) => SinkConfig.GetSimpleClassName(config.Find(Partitioner) ?? ByDefault);
+    public static string GetPartitionerName(ConfigValues config) =>
+        SinkConfig.GetSimpleClassName(config.Find(Partitioner) ?? ByDefault);
 
     public static bool IsByTime(ConfigValues config) => GetPartitionerName(config) is ByTime or ByDay or ByHour;
 

@@ -26,7 +26,8 @@ internal static class SinkConfig
     /// <summary>Settings of all of Confluent's sinks that have no effect here. The status lists them.</summary>
     public static readonly IReadOnlyList<string> WithoutEffect =
     [
-        "allow.optional.map.keys", "enable.conditional.writes", "enhanced.avro.schema.support", "max.files.scan.limit", "max.write.duration.ms",
+        "allow.optional.map.keys", "enable.conditional.writes", "enhanced.avro.schema.support", "max.files.scan.limit",
+        "max.write.duration.ms",
         "retry.backoff.ms", "schema.generator.class", "schemas.cache.config", "shutdown.timeout.ms", "storage.class",
     ];
 
@@ -41,7 +42,10 @@ internal static class SinkConfig
         .. FormatConfig.Keys(kind),
         new(FlushSize, ConfigType.Int, "An object is complete when its partition has so many records.")
         {
-            Default = "1000", Importance = ConfigImportance.High, Group = CompletionGroup, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "1000",
+            Importance = ConfigImportance.High,
+            Group = CompletionGroup,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
         new(
             RotateInterval, ConfigType.Long,
@@ -67,30 +71,47 @@ internal static class SinkConfig
             Compatibility, ConfigType.String,
             "NONE completes an object at each change of the schema. The others bring records into the schema of the object where that is possible.")
         {
-            Default = "NONE", Importance = ConfigImportance.High, Group = CompletionGroup, AllowedValues = ["NONE", "BACKWARD", "FORWARD", "FULL"]
+            Default = "NONE",
+            Importance = ConfigImportance.High,
+            Group = CompletionGroup,
+            AllowedValues = ["NONE", "BACKWARD", "FORWARD", "FULL"]
         },
         new(TopicsDir, ConfigType.String, "The folder above all others. May be empty.")
         {
             Default = "topics", Importance = ConfigImportance.High, Group = NamingGroup
         },
-        new(DirectoryDelimiter, ConfigType.String, "What separates folders.") { Default = "/", Group = NamingGroup, Importance = ConfigImportance.Low },
+        new(DirectoryDelimiter, ConfigType.String, "What separates folders.")
+        {
+            Default = "/",
+            Group = NamingGroup,
+            Importance = ConfigImportance.Low,
+        },
         new(FileDelimiter, ConfigType.String, "What separates topic, partition and offset in an object's name.")
         {
             Default = "+", Group = NamingGroup, Importance = ConfigImportance.Low
         },
         new(OffsetWidth, ConfigType.Int, "The digits of offsets in names, so that names sort as offsets do.")
         {
-            Default = "10", Group = NamingGroup, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(0)
+            Default = "10",
+            Group = NamingGroup,
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(0)
         },
         new(Affix, ConfigType.String, "Whether a folder with the schema's name stands before or behind the others.")
         {
-            Default = "NONE", Group = NamingGroup, Importance = ConfigImportance.Low, AllowedValues = ["NONE", "PREFIX", "SUFFIX"]
+            Default = "NONE",
+            Group = NamingGroup,
+            Importance = ConfigImportance.Low,
+            AllowedValues = ["NONE", "PREFIX", "SUFFIX"]
         },
         .. PartitionConfig.Keys(),
         .. IcebergConfig.Keys(),
         new(NullValues, ConfigType.String, "fail rejects a record without a value, ignore leaves it out, write keeps its key.")
         {
-            Default = "fail", Importance = ConfigImportance.Low, Group = TombstoneGroup, AllowedValues = ["fail", "ignore", "write"]
+            Default = "fail",
+            Importance = ConfigImportance.Low,
+            Group = TombstoneGroup,
+            AllowedValues = ["fail", "ignore", "write"]
         },
         new(ReportNulls, ConfigType.Boolean, "Whether records that are left out go to the topic of dead letters, where there is one.")
         {
@@ -102,7 +123,10 @@ internal static class SinkConfig
         },
     ];
 
-    /// <summary>The last part of a Java class's name: <c>JsonFormat</c> of <c>io.confluent.connect.s3.format.json.JsonFormat</c>.</summary>
+    /// <summary>
+    /// The last part of a Java class's name: <c>JsonFormat</c> of
+    /// <c>io.confluent.connect.s3.format.json.JsonFormat</c>.
+    /// </summary>
     public static string GetSimpleClassName(string name) => name[(name.LastIndexOfAny(['.', '$']) + 1)..].Trim();
 
     /// <summary>A validator that accepts these Java class names, with or without their package.</summary>

@@ -27,7 +27,8 @@ internal static class StoreConfig
 
     private static readonly string[] Acls =
     [
-        "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read", "bucket-owner-full-control",
+        "private", "public-read", "public-read-write", "authenticated-read", "aws-exec-read", "bucket-owner-read",
+        "bucket-owner-full-control",
         "log-delivery-write"
     ];
 
@@ -60,13 +61,18 @@ internal static class StoreConfig
         {
             Importance = ConfigImportance.High, Group = ConnectionGroup
         },
-        new(Secret, ConfigType.Password, "The secret of the access key.") { Importance = ConfigImportance.High, Group = ConnectionGroup },
+        new(Secret, ConfigType.Password, "The secret of the access key.")
+        {
+            Importance = ConfigImportance.High,
+            Group = ConnectionGroup,
+        },
         new(Provider, ConfigType.Class, "DefaultCredentialsProvider looks for credentials, AnonymousCredentialsProvider sends none.")
         {
             Default = "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider",
             Importance = ConfigImportance.Low,
             Group = ConnectionGroup,
-            FindProblem = SinkConfig.OneOf("DefaultCredentialsProvider", "DefaultAWSCredentialsProviderChain", "AnonymousCredentialsProvider"),
+            FindProblem = SinkConfig.OneOf(
+                "DefaultCredentialsProvider", "DefaultAWSCredentialsProviderChain", "AnonymousCredentialsProvider"),
         },
         new(CustomerKey, ConfigType.Password, "Your own key for the store's encryption: 32 bytes in Base64.")
         {
@@ -78,7 +84,10 @@ internal static class StoreConfig
     [
         new(PartSize, ConfigType.Int, "Larger objects are sent in parts of so many bytes.")
         {
-            Default = "26214400", Importance = ConfigImportance.High, Group = ConnectionGroup, FindProblem = ConfigChecks.AtLeast(ObjectUpload.MinPartBytes)
+            Default = "26214400",
+            Importance = ConfigImportance.High,
+            Group = ConnectionGroup,
+            FindProblem = ConfigChecks.AtLeast(ObjectUpload.MinPartBytes)
         },
         new(Acl, ConfigType.String, "One of Amazon's predefined access lists, for each object.")
         {
@@ -102,7 +111,10 @@ internal static class StoreConfig
         },
         new(TaggingErrors, ConfigType.String, "Whether an object without its tags is an error.")
         {
-            Default = "ignore", Importance = ConfigImportance.Low, Group = ObjectsGroup, AllowedValues = ["ignore", "fail"]
+            Default = "ignore",
+            Importance = ConfigImportance.Low,
+            Group = ObjectsGroup,
+            AllowedValues = ["ignore", "fail"]
         },
     ];
 

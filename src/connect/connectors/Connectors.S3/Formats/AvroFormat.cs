@@ -20,7 +20,8 @@ internal sealed class AvroFormat(string codec, bool hasMetaData) : RecordFormat
 
         protected override void Check(Schema schema) => new FileAvroSchemaWriter(hasMetaData).Write(schema);
 
-        protected override async Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)
+        protected override async Task WriteAsync(
+            Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)
         {
             var schemaJson = new FileAvroSchemaWriter(hasMetaData).Write(schema);
 

@@ -3,7 +3,9 @@ using Milena.Schemas;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Writes values in Avro's binary encoding, in the order that <see cref="FileAvroSchemaWriter"/> gives to their types.</summary>
+/// <summary>
+/// Writes values in Avro's binary encoding, in the order that <see cref="FileAvroSchemaWriter"/> gives to their types.
+/// </summary>
 internal static class AvroRows
 {
     private static readonly int EpochDayNumber = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
@@ -57,7 +59,8 @@ internal static class AvroRows
                 encoder.WriteBytes(bytes);
                 break;
             case BigDecimal number:
-                encoder.WriteBytes(number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true));
+                encoder.WriteBytes(
+                    number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true));
                 break;
             case DateOnly date:
                 encoder.WriteLong(date.DayNumber - EpochDayNumber);

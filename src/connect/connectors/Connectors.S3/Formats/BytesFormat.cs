@@ -11,7 +11,8 @@ internal sealed class BytesFormat(StreamCompression compression, string extensio
     public override string Extension => extension + compression.Extension;
 
     /// <summary>Reads the raw setting: parsed settings are trimmed, and a separator may be white space.</summary>
-    public static string GetSeparator(ConfigValues config) => config.Settings.GetValueOrDefault(FormatConfig.BytesSeparator) ?? "\n";
+    public static string GetSeparator(ConfigValues config) =>
+        config.Settings.GetValueOrDefault(FormatConfig.BytesSeparator) ?? "\n";
 
     public override ObjectContent Begin() => new Pieces(compression, _separator);
 

@@ -5,8 +5,13 @@ using Milena.Schemas;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Writes the schema in the header of an Avro object. It has no defaults, and no union except that of an optional value.</summary>
-/// <param name="hasMetaData">Whether it includes the names and versions of Connect's types (<c>connect.meta.data</c>).</param>
+/// <summary>
+/// Writes the schema in the header of an Avro object. It has no defaults, and no union except that of an optional
+/// value.
+/// </summary>
+/// <param name="hasMetaData">
+/// Whether it includes the names and versions of Connect's types (<c>connect.meta.data</c>).
+/// </param>
 internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchemaWriter
 {
     public const int DecimalDigits = 64;
@@ -32,7 +37,11 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
 
     protected override void WriteType(Utf8JsonWriter json, Schema schema)
     {
-        if (schema is { Name: null, Type: not (SchemaType.Struct or SchemaType.Array or SchemaType.Map or SchemaType.Int8 or SchemaType.Int16) })
+        if (schema is
+            {
+                Name: null, Type: not (SchemaType.Struct or SchemaType.Array or SchemaType.Map
+            or SchemaType.Int8 or SchemaType.Int16)
+            })
         {
             json.WriteStringValue(PrimitiveOf(schema.Type));
             return;

@@ -2,10 +2,13 @@ using System.Globalization;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>One part of the records that gets its own objects: the values, and optionally the keys and the headers.</summary>
+/// <summary>
+/// One part of the records that gets its own objects: the values, and optionally the keys and the headers.
+/// </summary>
 /// <param name="Suffix">Before the extension: <c>.keys</c>.</param>
 /// <param name="IsValue">Whether this part holds the values, and so is omitted for tombstones.</param>
-internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsValue, Func<SinkRecord, SchemaAndValue> View)
+internal sealed record ObjectPart(
+    string Suffix, RecordFormat Format, bool IsValue, Func<SinkRecord, SchemaAndValue> View)
 {
     private static readonly Schema HeaderSchema =
         Schema.OfStruct(null, new Field("key", Schema.String), new Field("value", Schema.String.Optional()));
@@ -36,15 +39,20 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
         return parts;
     }
 
-    private static RecordFormat CreateFormat(ConfigValues config, StoreKind kind, string name) => SinkConfig.GetSimpleClassName(config.GetString(name)) switch
-    {
-        FormatConfig.Avro => new AvroFormat(config.GetString(FormatConfig.AvroCodec).ToLowerInvariant(), config.GetBoolean(FormatConfig.MetaData)),
-        FormatConfig.Parquet => new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant()),
-        FormatConfig.Bytes => new BytesFormat(
-            StreamCompression.From(config, kind), config.GetString(FormatConfig.BytesExtension), BytesFormat.GetSeparator(config)),
-        _ => new JsonFormat(
-            StreamCompression.From(config, kind), config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),
-    };
+    private static RecordFormat CreateFormat(ConfigValues config, StoreKind kind, string name) =>
+        SinkConfig.GetSimpleClassName(config.GetString(name)) switch
+        {
+            FormatConfig.Avro => new AvroFormat(
+                config.GetString(FormatConfig.AvroCodec).ToLowerInvariant(), config.GetBoolean(FormatConfig.MetaData)),
+            FormatConfig.Parquet => new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant()),
+            FormatConfig.Bytes => new BytesFormat(
+                StreamCompression.From(config, kind),
+                config.GetString(FormatConfig.BytesExtension),
+                BytesFormat.GetSeparator(config)),
+            _ => new JsonFormat(
+                StreamCompression.From(config, kind),
+                config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),
+        };
 
     private static SchemaAndValue GetValue(SinkRecord record) => new(record.ValueSchema, record.Value);
 
@@ -67,7 +75,11 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
         new(HeaderFields, new Struct(HeaderFields) { ["headers"] = ConvertHeaders(record) });
 
     private static IReadOnlyList<object?> ConvertHeaders(SinkRecord record) =>
-        [.. record.Headers.Select(header => new Struct(HeaderSchema) { ["key"] = header.Name, ["value"] = FormatHeaderValue(header.Value) })];
+        [
+            .. record.Headers.Select(
+                header =>
+                    new Struct(HeaderSchema) { ["key"] = header.Name, ["value"] = FormatHeaderValue(header.Value) }),
+        ];
 
     private static string? FormatHeaderValue(object? value) => value switch
     {

@@ -4,7 +4,8 @@ using Parquet.Schema;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// Buffers the values of one field until their row group is written. Definition and repetition levels locate them in nested values, as in Dremel.
+/// Buffers the values of one field until their row group is written. Definition and repetition levels locate them in
+/// nested values, as in Dremel.
 /// </summary>
 internal abstract class ParquetColumn(DataField dataField)
 {

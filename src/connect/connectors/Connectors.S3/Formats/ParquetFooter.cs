@@ -5,12 +5,17 @@ using Parquet.Meta;
 namespace Milena.Connectors.S3;
 
 /// <summary>Completes the metadata of a Parquet file where the library's API cannot.</summary>
-/// <remarks>The writer's footer is private. A version of the library that renames its fields fails each test that writes Parquet.</remarks>
+/// <remarks>
+/// The writer's footer is private. A version of the library that renames its fields fails each test that writes
+/// Parquet.
+/// </remarks>
 internal sealed class ParquetFooter(ParquetWriter writer)
 {
     private readonly FileMetaData _metadata = (FileMetaData)ReadField(ReadField(writer, "_footer"), "_fileMeta");
 
-    /// <summary>The library has ids only for plain columns, and Iceberg requires them for structs, lists and maps too.</summary>
+    /// <summary>
+    /// The library has ids only for plain columns, and Iceberg requires them for structs, lists and maps too.
+    /// </summary>
     /// <param name="ids">One for each element of the schema below its root, depth first; null for none.</param>
     public void SetFieldIds(IReadOnlyList<int?> ids)
     {
@@ -21,7 +26,10 @@ internal sealed class ParquetFooter(ParquetWriter writer)
         }
     }
 
-    /// <summary>The library leaves empty names out of a column's path, which then is not in the schema. Call this after the last row group.</summary>
+    /// <summary>
+    /// The library leaves empty names out of a column's path, which then is not in the schema. Call this after the last
+    /// row group.
+    /// </summary>
     public void RestorePaths()
     {
         var elements = new Queue<SchemaElement>(_metadata.Schema);

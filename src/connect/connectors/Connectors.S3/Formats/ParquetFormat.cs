@@ -37,12 +37,15 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
         /// <summary>The Parquet library writes dates and timestamps only from .NET's types.</summary>
         public override bool TakesAllYears => false;
 
-        /// <summary>False for Iceberg tables, where a single time of day out of range fails every query of its column.</summary>
+        /// <summary>
+        /// False for Iceberg tables, where a single time of day out of range fails every query of its column.
+        /// </summary>
         public override bool TakesAllTimes => table is null;
 
         protected override bool KeepsDigits => table is not null;
 
-        public override int? MaxDigits(Schema? schema) => schema is not null && ParquetRow.IsText(schema) ? null : ParquetRow.DecimalDigits;
+        public override int? MaxDigits(Schema? schema) =>
+            schema is not null && ParquetRow.IsText(schema) ? null : ParquetRow.DecimalDigits;
 
         protected override void Check(Schema schema)
         {
@@ -80,16 +83,22 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             return table.Planned.Fit(guessed) ?? table.Planned.ToSchema();
         }
 
-        protected override async Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)
+        protected override async Task WriteAsync(
+            Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)
         {
             var row = new ParquetRow(schema, hasMicroseconds: table is not null);
-            var options = new ParquetOptions { CompressionMethod = method, DictionaryEncodingSampleSize = DictionarySampleSize };
+            var options = new ParquetOptions
+            {
+                CompressionMethod = method,
+                DictionaryEncodingSampleSize = DictionarySampleSize,
+            };
             foreach (var column in row.Columns.Where(column => column.Field.ClrType == typeof(ReadOnlyMemory<char>)))
             {
                 options.ColumnEncodingHints[column.Field.Path.ToString()] = EncodingHint.Dictionary;
             }
 
-            await using var writer = await ParquetWriter.CreateAsync(row.Schema, to, options, cancellationToken: cancellation);
+            await using var writer =
+                await ParquetWriter.CreateAsync(row.Schema, to, options, cancellationToken: cancellation);
             var footer = new ParquetFooter(writer);
             if (table is not null)
             {

@@ -14,7 +14,9 @@ internal sealed class ParquetRow
     private readonly List<Node> _nodes;
     private readonly bool _hasMicroseconds;
 
-    /// <param name="hasMicroseconds">Whether times and timestamps count microseconds, as Iceberg demands, and not milliseconds.</param>
+    /// <param name="hasMicroseconds">
+    /// Whether times and timestamps count microseconds, as Iceberg demands, and not milliseconds.
+    /// </param>
     /// <exception cref="DataException">Parquet cannot represent the schema.</exception>
     public ParquetRow(Schema schema, bool hasMicroseconds = false)
     {
@@ -51,13 +53,14 @@ internal sealed class ParquetRow
     }
 
     /// <summary>
-    /// Whether a decimal is written as a string, because its scale leaves no digit before the point. Sources give such a scale to columns without
-    /// limits.
+    /// Whether a decimal is written as a string, because its scale leaves no digit before the point. Sources give such
+    /// a scale to columns without limits.
     /// </summary>
     public static bool IsText(Schema schema)
     {
         var scale = LogicalTypes.ScaleOf(schema);
-        return scale > DecimalDigits || (scale == DecimalDigits && schema.Parameters.GetValueOrDefault("connect.decimal.precision") != "38");
+        return scale > DecimalDigits
+            || (scale == DecimalDigits && schema.Parameters.GetValueOrDefault("connect.decimal.precision") != "38");
     }
 
     private static void Add(Node node, object? value, int definition, int repetition)
@@ -155,17 +158,26 @@ internal sealed class ParquetRow
         (LogicalTypes.Time, SchemaType.Int32) => CreateTimeColumn(name, isOptional),
         (LogicalTypes.Timestamp, SchemaType.Int64) => CreateTimestampColumn(name, isOptional),
         (LogicalTypes.Decimal, SchemaType.Bytes) when IsText(schema) => new ParquetColumn<ReadOnlyMemory<char>>(
-            new DataField(name, typeof(string), isOptional), value => ((BigDecimal)value).ToString().TrimEnd('0').TrimEnd('.').AsMemory()),
+            new DataField(name, typeof(string), isOptional),
+            value => ((BigDecimal)value).ToString().TrimEnd('0').TrimEnd('.').AsMemory()),
         (LogicalTypes.Decimal, SchemaType.Bytes) => CreateDecimalColumn(name, LogicalTypes.ScaleOf(schema), isOptional),
-        (_, SchemaType.Boolean) => new ParquetColumn<bool>(new DataField(name, typeof(bool), isOptional), value => (bool)value),
+        (_, SchemaType.Boolean) =>
+            new ParquetColumn<bool>(new DataField(name, typeof(bool), isOptional), value => (bool)value),
         (_, SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32) =>
-            new ParquetColumn<int>(new DataField(name, typeof(int), isOptional), value => Convert.ToInt32(value, CultureInfo.InvariantCulture)),
-        (_, SchemaType.Int64) => new ParquetColumn<long>(new DataField(name, typeof(long), isOptional), value => (long)value),
-        (_, SchemaType.Float32) => new ParquetColumn<float>(new DataField(name, typeof(float), isOptional), value => (float)value),
-        (_, SchemaType.Float64) => new ParquetColumn<double>(new DataField(name, typeof(double), isOptional), value => (double)value),
+            new ParquetColumn<int>(
+                new DataField(name, typeof(int), isOptional),
+                value => Convert.ToInt32(value, CultureInfo.InvariantCulture)),
+        (_, SchemaType.Int64) =>
+            new ParquetColumn<long>(new DataField(name, typeof(long), isOptional), value => (long)value),
+        (_, SchemaType.Float32) =>
+            new ParquetColumn<float>(new DataField(name, typeof(float), isOptional), value => (float)value),
+        (_, SchemaType.Float64) =>
+            new ParquetColumn<double>(new DataField(name, typeof(double), isOptional), value => (double)value),
         (_, SchemaType.String) =>
-            new ParquetColumn<ReadOnlyMemory<char>>(new DataField(name, typeof(string), isOptional), value => ((string)value).AsMemory()),
-        _ => new ParquetColumn<ReadOnlyMemory<byte>>(new DataField(name, typeof(byte[]), isOptional, isArray: false), value => (byte[])value),
+            new ParquetColumn<ReadOnlyMemory<char>>(
+                new DataField(name, typeof(string), isOptional), value => ((string)value).AsMemory()),
+        _ => new ParquetColumn<ReadOnlyMemory<byte>>(
+            new DataField(name, typeof(byte[]), isOptional, isArray: false), value => (byte[])value),
     };
 
     private ParquetColumn CreateTimeColumn(string name, bool isOptional)

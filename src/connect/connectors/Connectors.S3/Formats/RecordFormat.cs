@@ -17,8 +17,8 @@ internal abstract class RecordFormat
 }
 
 /// <summary>
-/// The content of one object. Values are staged in an intermediate form until the object is complete, because compression and columns would need too
-/// much memory for many open objects.
+/// The content of one object. Values are staged in an intermediate form until the object is complete, because
+/// compression and columns would need too much memory for many open objects.
 /// </summary>
 internal abstract class ObjectContent
 {
@@ -26,7 +26,9 @@ internal abstract class ObjectContent
     public virtual bool Takes(Schema? schema) => true;
 
     /// <summary>Writes a value in its staged form.</summary>
-    /// <exception cref="DataException">The format cannot hold the value. The content of <paramref name="to"/> is then invalid.</exception>
+    /// <exception cref="DataException">
+    /// The format cannot hold the value. The content of <paramref name="to"/> is then invalid.
+    /// </exception>
     public abstract void Add(Schema? schema, object? value, IBufferWriter<byte> to);
 
     /// <summary>Builds the object from the staged values.</summary>

@@ -6,9 +6,12 @@ using System.Text;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// The form in which values are staged for Avro and Parquet objects. Each value has a type tag, so that it can be read without its schema.
+/// The form in which values are staged for Avro and Parquet objects. Each value has a type tag, so that it can be read
+/// without its schema.
 /// </summary>
-/// <remarks>Values are read back unchanged, except that structs and lists become arrays, and maps become arrays of pairs.</remarks>
+/// <remarks>
+/// Values are read back unchanged, except that structs and lists become arrays, and maps become arrays of pairs.
+/// </remarks>
 internal static class RowCodec
 {
     private const int MaxNesting = 200;
@@ -36,10 +39,13 @@ internal static class RowCodec
     }
 
     /// <param name="schema">
-    /// Null if unknown. Otherwise values are checked against it now, because it is too late to reject one when the object is complete.
+    /// Null if unknown. Otherwise values are checked against it now, because it is too late to reject one when the
+    /// object is complete.
     /// </param>
     /// <param name="format">Has the limits of values.</param>
-    /// <exception cref="DataException">The value does not fit its schema, or there is no such value in Connect's data model.</exception>
+    /// <exception cref="DataException">
+    /// The value does not fit its schema, or there is no such value in Connect's data model.
+    /// </exception>
     public static void Write(IBufferWriter<byte> to, Schema? schema, object? value, TableContent format, int depth = 0)
     {
         if (depth > MaxNesting)
@@ -66,8 +72,10 @@ internal static class RowCodec
             case int or long when !format.TakesAllYears && schema?.Name is LogicalTypes.Date or LogicalTypes.Timestamp:
                 throw new DataException(
                     $"{new PlainJson { Times = JsonTimes.Text }.ToText(schema, value)} is outside the years 1 to 9999. JSON and Avro take it.");
-            case int ms and (< 0 or >= (int)TimeSpan.MillisecondsPerDay) when !format.TakesAllTimes && schema?.Name is LogicalTypes.Time:
-                throw new DataException($"{ms} milliseconds after midnight are no time of day. The transform Cast can make a number of its field.");
+            case int ms and (< 0 or >= (int)TimeSpan.MillisecondsPerDay) when !format.TakesAllTimes
+                && schema?.Name is LogicalTypes.Time:
+                throw new DataException(
+                    $"{ms} milliseconds after midnight are no time of day. The transform Cast can make a number of its field.");
             case int number:
                 WriteTaggedNumber(to, Tag.Int32, number);
                 break;
@@ -112,7 +120,8 @@ internal static class RowCodec
                     var item = fields[i];
                     if (item is null && !field.Schema.IsOptional)
                     {
-                        throw new DataException($"The field '{field.Name}' has no value, and its schema is not optional.");
+                        throw new DataException(
+                            $"The field '{field.Name}' has no value, and its schema is not optional.");
                     }
 
                     Write(to, field.Schema, item, format, depth + 1);
@@ -178,7 +187,8 @@ internal static class RowCodec
     private static void WriteDecimal(IBufferWriter<byte> to, Schema? schema, BigDecimal number, TableContent format)
     {
         var scaled = schema is null ? number : number.WithScale(LogicalTypes.ScaleOf(schema));
-        if (format.MaxDigits(schema) is { } maxDigits && BigInteger.Abs(scaled.Unscaled) >= BigInteger.Pow(10, maxDigits))
+        if (format.MaxDigits(schema) is { } maxDigits
+            && BigInteger.Abs(scaled.Unscaled) >= BigInteger.Pow(10, maxDigits))
         {
             throw new DataException(
                 $"{number} has more than the {maxDigits} digits that the format holds. The transform Cast can make a string of its field.");

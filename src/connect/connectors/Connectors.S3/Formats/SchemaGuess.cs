@@ -3,12 +3,14 @@ using System.Globalization;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// Infers one schema for values without a schema. Every field is optional, and integers widen to doubles if a double is among them. Values with
-/// conflicting types are refused.
+/// Infers one schema for values without a schema. Every field is optional, and integers widen to doubles if a double is
+/// among them. Values with conflicting types are refused.
 /// </summary>
 internal static class SchemaGuess
 {
-    /// <summary>A limit, because objects whose member names are data, such as user ids, would create ever more columns.</summary>
+    /// <summary>
+    /// A limit, because objects whose member names are data, such as user ids, would create ever more columns.
+    /// </summary>
     private const int MaxFields = 1000;
 
     private static readonly Schema IntegerSchema = Schema.Int64.Optional();
@@ -74,7 +76,8 @@ internal static class SchemaGuess
     {
         _ when ReferenceEquals(schema, UnknownSchema) => StringSchema,
         { Type: SchemaType.Array } => schema with { ValueSchema = Complete(schema.ValueSchema!) },
-        { Type: SchemaType.Struct } => schema with { Fields = [.. schema.Fields.Select(field => field with { Schema = Complete(field.Schema) })] },
+        { Type: SchemaType.Struct } =>
+            schema with { Fields = [.. schema.Fields.Select(field => field with { Schema = Complete(field.Schema) })] },
         _ => schema,
     };
 
@@ -114,7 +117,8 @@ internal static class SchemaGuess
             DateTime => TimestampSchema,
             _ => throw new DataException($"{place} is {value.GetType().Name}, for which there is no type."),
         };
-        var widensInteger = ReferenceEquals(known, IntegerSchema) && (ReferenceEquals(inferred, DoubleSchema) || IsLarge(inferred));
+        var widensInteger = ReferenceEquals(known, IntegerSchema)
+            && (ReferenceEquals(inferred, DoubleSchema) || IsLarge(inferred));
         if (known is null || widensInteger)
         {
             return inferred;
@@ -131,12 +135,14 @@ internal static class SchemaGuess
     private static DataException CreateConflictError(string place, string actual, Schema? known) =>
         new($"{place} is {actual} here, and was {known} in a record before it. Records without a schema must agree on the types of their fields.");
 
-    private static Schema WidenFields(Schema? known, IReadOnlyDictionary<object, object?> map, bool keepsDigits, string place)
+    private static Schema WidenFields(
+        Schema? known, IReadOnlyDictionary<object, object?> map, bool keepsDigits, string place)
     {
         List<Field>? fields = null;
         foreach (var (key, item) in map)
         {
-            var name = key as string ?? throw new DataException($"{place} is a map whose keys are no texts. That needs a schema.");
+            var name = key as string
+                ?? throw new DataException($"{place} is a map whose keys are no texts. That needs a schema.");
             var index = known?.IndexOf(name) ?? -1;
             var before = index < 0 ? null : known!.Fields[index].Schema;
             var schema = Widen(before, item, keepsDigits, $"The field '{name}'");

@@ -6,7 +6,8 @@ namespace Milena.Connectors.S3;
 /// <summary>Objects in which one value simply follows the other.</summary>
 internal abstract class StreamContent(StreamCompression compression) : ObjectContent
 {
-    public override async Task WriteAsync(StagedBytes waiting, int count, ObjectUpload to, CancellationToken cancellation)
+    public override async Task WriteAsync(
+        StagedBytes waiting, int count, ObjectUpload to, CancellationToken cancellation)
     {
         await using var source = waiting.OpenRead();
         if (compression.Level is not { } level)
@@ -15,7 +16,8 @@ internal abstract class StreamContent(StreamCompression compression) : ObjectCon
             return;
         }
 
-        await using var gzip = new GZipStream(to, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true);
+        await using var gzip =
+            new GZipStream(to, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true);
         await source.CopyToAsync(gzip, StagingArea.BlockBytes, cancellation);
     }
 }

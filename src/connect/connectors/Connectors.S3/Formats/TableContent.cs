@@ -17,7 +17,9 @@ internal abstract class TableContent : ObjectContent
     /// <summary>Whether times of day before 00:00 and from 24:00 are taken. They come as numbers.</summary>
     public virtual bool TakesAllTimes => true;
 
-    /// <summary>Whether a value without a schema is refused if a whole number would be rounded to share a field with fractions.</summary>
+    /// <summary>
+    /// Whether a value without a schema is refused if a whole number would be rounded to share a field with fractions.
+    /// </summary>
     protected virtual bool KeepsDigits => false;
 
     /// <summary>The maximum precision of a decimal; null for no limit.</summary>
@@ -43,7 +45,8 @@ internal abstract class TableContent : ObjectContent
 
         if (schema is not null)
         {
-            // The check comes last, because it reserves columns of a table, and a rejected record must leave none behind.
+            // The check comes last, because it reserves columns of a table, and a rejected record must leave none
+            // behind.
             RowCodec.Write(to, schema, value, this);
             if (_declaredSchema is null)
             {
@@ -76,7 +79,8 @@ internal abstract class TableContent : ObjectContent
         return _sealedSchema;
     }
 
-    public sealed override async Task WriteAsync(StagedBytes waiting, int count, ObjectUpload to, CancellationToken cancellation)
+    public sealed override async Task WriteAsync(
+        StagedBytes waiting, int count, ObjectUpload to, CancellationToken cancellation)
     {
         await using var source = waiting.OpenRead();
         await using var buffered = new BufferedStream(source, StagingArea.BlockBytes);

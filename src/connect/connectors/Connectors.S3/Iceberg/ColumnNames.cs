@@ -2,7 +2,10 @@ using System.Text;
 
 namespace Milena.Connectors.S3.Iceberg;
 
-/// <summary>A column of a table, which may be nested. The element of a list, and the key and the value of a map, are columns too.</summary>
+/// <summary>
+/// A column of a table, which may be nested. The element of a list, and the key and the value of a map, are columns
+/// too.
+/// </summary>
 /// <param name="Path">The names from the top level down to this column.</param>
 internal sealed record TableColumn(int Id, IReadOnlyList<string> Path)
 {
@@ -11,10 +14,15 @@ internal sealed record TableColumn(int Id, IReadOnlyList<string> Path)
     public override string ToString() => string.Join(" in ", Path.Reverse().Select(name => $"'{name}'"));
 }
 
-/// <summary>Finds columns that make a whole table unreadable for query engines. A column is never removed, so it must not get in.</summary>
+/// <summary>
+/// Finds columns that make a whole table unreadable for query engines. A column is never removed, so it must not get
+/// in.
+/// </summary>
 internal static class ColumnNames
 {
-    /// <summary>Each level of columns takes up to three levels in the metadata's JSON, whose readers limit the depth.</summary>
+    /// <summary>
+    /// Each level of columns takes up to three levels in the metadata's JSON, whose readers limit the depth.
+    /// </summary>
     public const int MaxDepth = 32;
 
     /// <summary>Trino adds hidden columns with these names to each table.</summary>
@@ -42,14 +50,19 @@ internal static class ColumnNames
     private static string? FindProblem(TableColumn column, string key, TableColumn? namesake) => column.Path switch
     {
         [.., ""] => "has an empty name",
-        [.., var name] when Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(name)) != name => "has half a surrogate pair in its name",
+        [.., var name] when Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(name)) != name =>
+            "has half a surrogate pair in its name",
         [_] when Reserved.Contains(key) => "has the name of a hidden column of Trino",
         { Count: > MaxDepth } => $"is nested in more than {MaxDepth} levels",
         _ when namesake is null => null,
-        _ when namesake.FullName == column.FullName => $"has the same full name as the column {namesake}: {column.FullName}",
+        _ when namesake.FullName == column.FullName =>
+            $"has the same full name as the column {namesake}: {column.FullName}",
         _ => $"differs only in case from the column {namesake}",
     };
 
-    /// <summary>Engines compare names in lower or in upper case. Java's lower case of U+0130 has two characters.</summary>
-    private static string FoldCase(string name) => name.Replace("\u0130", "i\u0307", StringComparison.Ordinal).ToLowerInvariant().ToUpperInvariant();
+    /// <summary>
+    /// Engines compare names in lower or in upper case. Java's lower case of U+0130 has two characters.
+    /// </summary>
+    private static string FoldCase(string name) =>
+        name.Replace("\u0130", "i\u0307", StringComparison.Ordinal).ToLowerInvariant().ToUpperInvariant();
 }

@@ -13,7 +13,11 @@ internal static class IcebergConfig
 
     public static IEnumerable<ConfigKey> Keys() =>
     [
-        new(Enabled, ConfigType.Boolean, "Keep an Iceberg table of each topic's Parquet objects.") { Default = "false", Group = Group },
+        new(Enabled, ConfigType.Boolean, "Keep an Iceberg table of each topic's Parquet objects.")
+        {
+            Default = "false",
+            Group = Group,
+        },
         new(Folder, ConfigType.String, "The folder for the tables' metadata. Each table has a folder in it.")
         {
             Default = "iceberg", Group = Group, IsVisible = IsEnabled,
@@ -28,7 +32,8 @@ internal static class IcebergConfig
 
     public static ConfigProblem? FindProblem(ConfigValues config)
     {
-        if (IsEnabled(config) && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) != FormatConfig.Parquet)
+        if (IsEnabled(config)
+            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) != FormatConfig.Parquet)
         {
             return new ConfigProblem(Enabled, $"Iceberg tables need {FormatConfig.Values}={FormatConfig.Parquet}.");
         }
@@ -42,5 +47,6 @@ internal static class IcebergConfig
         return segments.Any(segment => segment is "" or "." or "..") ? "It must be a folder's name" : null;
     }
 
-    private static bool IsEnabled(ConfigValues config) => "true".Equals(config.Find(Enabled), StringComparison.OrdinalIgnoreCase);
+    private static bool IsEnabled(ConfigValues config) =>
+        "true".Equals(config.Find(Enabled), StringComparison.OrdinalIgnoreCase);
 }

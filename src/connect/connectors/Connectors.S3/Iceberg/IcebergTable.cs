@@ -3,10 +3,15 @@ namespace Milena.Connectors.S3.Iceberg;
 /// <summary>A Parquet object that is in the store.</summary>
 internal sealed record DataFile(string Name, long Rows, long Bytes);
 
-/// <summary>One table, as one task sees it: it checks the schemas of open objects, and commits those that are complete.</summary>
+/// <summary>
+/// One table, as one task sees it: it checks the schemas of open objects, and commits those that are complete.
+/// </summary>
 internal sealed class IcebergTable(TableFolder folder)
 {
-    /// <summary>The number of small manifests that are merged into one. Otherwise each commit would add a manifest for readers to open.</summary>
+    /// <summary>
+    /// The number of small manifests that are merged into one. Otherwise each commit would add a manifest for readers
+    /// to open.
+    /// </summary>
     public const int MergedManifests = 32;
 
     /// <summary>A manifest with so many files is not merged again.</summary>
@@ -25,7 +30,10 @@ internal sealed class IcebergTable(TableFolder folder)
     /// <summary>The stored columns, and those that open objects will add.</summary>
     public TableSchema Planned { get; private set; } = TableSchema.Empty;
 
-    /// <summary>Reserves the columns of an open object, so that a record that contradicts them is rejected, and not its whole object.</summary>
+    /// <summary>
+    /// Reserves the columns of an open object, so that a record that contradicts them is rejected, and not its whole
+    /// object.
+    /// </summary>
     /// <exception cref="DataException">The table cannot take the schema.</exception>
     public void Plan(Schema schema, bool isGuessed)
     {
@@ -45,7 +53,8 @@ internal sealed class IcebergTable(TableFolder folder)
             }
             catch (DataException)
             {
-                // Another task has given a new column another type. The open objects with that column fail when they are completed.
+                // Another task has given a new column another type. The open objects with that column fail when they
+                // are completed.
                 Planned = _version.Schema;
             }
         }
@@ -53,7 +62,10 @@ internal sealed class IcebergTable(TableFolder folder)
         return _version;
     }
 
-    /// <summary>Commits the columns of files before these are written: a file holds field ids, and only a commit makes an id certain.</summary>
+    /// <summary>
+    /// Commits the columns of files before these are written: a file holds field ids, and only a commit makes an id
+    /// certain.
+    /// </summary>
     /// <exception cref="ConnectException">Another task has added a column that the files contradict.</exception>
     public Task AddColumnsAsync(IReadOnlyList<Schema> files, CancellationToken cancellation)
     {
@@ -71,10 +83,18 @@ internal sealed class IcebergTable(TableFolder folder)
         }
     }
 
-    /// <summary>Adds files and moves a partition's mark in one step. May be called again with the same arguments after a failure.</summary>
+    /// <summary>
+    /// Adds files and moves a partition's mark in one step. May be called again with the same arguments after a
+    /// failure.
+    /// </summary>
     /// <param name="expected">The mark that the table had when the task read the files' first record.</param>
     /// <exception cref="ConnectException">Another task has moved the mark.</exception>
-    public Task CommitAsync(IReadOnlyList<DataFile> files, SinkPartition partition, Mark? expected, Mark mark, CancellationToken cancellation)
+    public Task CommitAsync(
+        IReadOnlyList<DataFile> files,
+        SinkPartition partition,
+        Mark? expected,
+        Mark mark,
+        CancellationToken cancellation)
     {
         return CommitWithRetriesAsync(FindChange, cancellation);
 
@@ -98,9 +118,11 @@ internal sealed class IcebergTable(TableFolder folder)
     }
 
     /// <param name="findChange">What a version still lacks; null for nothing.</param>
-    private async Task CommitWithRetriesAsync(Func<TableVersion, TableChange?> findChange, CancellationToken cancellation)
+    private async Task CommitWithRetriesAsync(
+        Func<TableVersion, TableChange?> findChange, CancellationToken cancellation)
     {
-        // A created version counts only when it is found from the hint: a task that has stalled may have created one that was deleted long ago.
+        // A created version counts only when it is found from the hint: a task that has stalled may have created one
+        // that was deleted long ago.
         long? created = null;
         for (var attempt = 1; ; attempt++)
         {
@@ -117,7 +139,8 @@ internal sealed class IcebergTable(TableFolder folder)
                 continue;
             }
 
-            // The conflict may be with a repeated request's own first try. So delete only when the version in its place is seen to be another's.
+            // The conflict may be with a repeated request's own first try. So delete only when the version in its place
+            // is seen to be another's.
             var winner = await LoadAsync(cancellation);
             if (winner.Number >= next.Number && winner.ExcludesSnapshotOf(next))
             {
@@ -153,19 +176,27 @@ internal sealed class IcebergTable(TableFolder folder)
             var merged = small.Count >= MergedManifests ? small : [];
             var contents = await Task.WhenAll(merged.Select(manifest => folder.ReadAsync(manifest.Path, cancellation)));
             var existing = contents.SelectMany(Manifests.ReadEntries).ToList();
-            var added = change.Files.Select(file => new ManifestEntry(snapshot, sequence, folder.GetAddress(file.Name), file.Rows, file.Bytes))
+            var added = change.Files.Select(
+                file => new ManifestEntry(snapshot, sequence, folder.GetAddress(file.Name), file.Rows, file.Bytes))
                 .ToList();
-            var bytes = Manifests.WriteEntries([.. existing, .. added], snapshot, change.Schema, version.GetSchemaId(change.Schema));
+            var bytes = Manifests.WriteEntries(
+                [.. existing, .. added], snapshot, change.Schema, version.GetSchemaId(change.Schema));
             written.Add(await folder.PutAsync($"{snapshot}-m0.avro", bytes, cancellation));
             var leastSequence = existing.Concat(added).Min(entry => entry.Sequence);
             manifests.RemoveAll(merged.Contains);
-            manifests.Add(new Manifest(written[0], bytes.Length, sequence, leastSequence, snapshot, CountFilesAndRows(added), CountFilesAndRows(existing)));
+            manifests.Add(
+                new Manifest(
+                    written[0], bytes.Length, sequence, leastSequence, snapshot, CountFilesAndRows(added),
+                    CountFilesAndRows(existing)));
         }
 
-        written.Add(await folder.PutAsync($"snap-{snapshot}.avro", Manifests.WriteList(manifests, snapshot, sequence), cancellation));
+        written.Add(
+            await folder.PutAsync(
+                $"snap-{snapshot}.avro", Manifests.WriteList(manifests, snapshot, sequence), cancellation));
         return (version.Append(snapshot, written[^1], change, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), written);
 
-        static (long, long) CountFilesAndRows(List<ManifestEntry> entries) => (entries.Count, entries.Sum(entry => entry.Rows));
+        static (long, long) CountFilesAndRows(List<ManifestEntry> entries) =>
+            (entries.Count, entries.Sum(entry => entry.Rows));
     }
 
     private TableSchema WidenSchema(TableSchema schema, IReadOnlyList<Schema> files)
@@ -177,7 +208,8 @@ internal sealed class IcebergTable(TableFolder folder)
         catch (DataException e)
         {
             throw new ConnectException(
-                $"Another task has changed the columns of the table {Location}. This task reads its records again when it restarts. {e.Message}", e);
+                $"Another task has changed the columns of the table {Location}. This task reads its records again when it restarts. {e.Message}",
+                e);
         }
     }
 }

@@ -17,7 +17,9 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
     public static IcebergTables? From(ISinkTaskContext context, ConfigValues config, Bucket bucket) =>
         config.GetBoolean(IcebergConfig.Enabled) ? new IcebergTables(context, config, bucket) : null;
 
-    /// <exception cref="ConnectException">There are several tasks, and the store cannot keep them from overwriting each other's commits.</exception>
+    /// <exception cref="ConnectException">
+    /// There are several tasks, and the store cannot keep them from overwriting each other's commits.
+    /// </exception>
     public async Task<IcebergTable> OpenAsync(string topic, CancellationToken cancellation)
     {
         if (!_hasProbedStore && !await bucket.HasConditionsAsync($"{_folder}/.probe-{Guid.NewGuid():N}", cancellation))
@@ -28,7 +30,9 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
                 throw new ConnectException($"{problem} Iceberg tables need tasks.max=1 there.");
             }
 
-            context.ReportStatus("iceberg", $"{problem} That includes a task that is cut off from the cluster, but still reaches the store.");
+            context.ReportStatus(
+                "iceberg",
+                $"{problem} That includes a task that is cut off from the cluster, but still reaches the store.");
         }
 
         _hasProbedStore = true;
@@ -43,5 +47,6 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
     }
 
     /// <summary>The format of the values in a table's objects.</summary>
-    public RecordFormat CreateFormat(string topic) => new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant(), this[topic]);
+    public RecordFormat CreateFormat(string topic) =>
+        new ParquetFormat(config.GetString(FormatConfig.ParquetCodec).ToLowerInvariant(), this[topic]);
 }

@@ -14,12 +14,21 @@ internal sealed record ManifestEntry(long Snapshot, long Sequence, string Path, 
 /// <param name="Added">What the snapshot that wrote the manifest has added.</param>
 /// <param name="Existing">What it has taken from earlier manifests.</param>
 internal sealed record Manifest(
-    string Path, long Bytes, long Sequence, long LeastSequence, long Snapshot, (long Files, long Rows) Added, (long Files, long Rows) Existing)
+    string Path,
+    long Bytes,
+    long Sequence,
+    long LeastSequence,
+    long Snapshot,
+    (long Files, long Rows) Added,
+    (long Files, long Rows) Existing)
 {
     public long Files => Added.Files + Existing.Files;
 }
 
-/// <summary>Writes and reads the Avro files of an unpartitioned table in Iceberg's format version 2, with the fields that it requires.</summary>
+/// <summary>
+/// Writes and reads the Avro files of an unpartitioned table in Iceberg's format version 2, with the fields that it
+/// requires.
+/// </summary>
 /// <remarks>It reads only what it has written: one schema, one block, no compression.</remarks>
 internal static class Manifests
 {
@@ -58,7 +67,8 @@ internal static class Manifests
         """;
 
     /// <param name="snapshot">The snapshot that writes the manifest.</param>
-    public static byte[] WriteEntries(IReadOnlyList<ManifestEntry> entries, long snapshot, TableSchema schema, int schemaId)
+    public static byte[] WriteEntries(
+        IReadOnlyList<ManifestEntry> entries, long snapshot, TableSchema schema, int schemaId)
     {
         (string, string)[] metadata =
         [
@@ -144,7 +154,8 @@ internal static class Manifests
 
         encoder.Flush();
         using var bytes = new MemoryStream();
-        var file = new AvroContainerWriter(bytes, "null", RandomNumberGenerator.GetBytes(AvroContainerWriter.MarkerBytes));
+        var file =
+            new AvroContainerWriter(bytes, "null", RandomNumberGenerator.GetBytes(AvroContainerWriter.MarkerBytes));
         file.WriteHeader(schema, [("format-version", "2"), .. metadata]);
         file.WriteBlock(rows.Count, block.WrittenMemory);
         return bytes.ToArray();

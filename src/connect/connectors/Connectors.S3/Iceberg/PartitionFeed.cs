@@ -2,8 +2,9 @@ namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>Brings each record of one partition into its table once.</summary>
 /// <remarks>
-/// The offsets of the consumer group are committed after the tables, so they may be behind. Records below a table's mark are skipped. That is decided
-/// for each table, because a transform may route one partition to several, and a crash may fall between their commits.
+/// The offsets of the consumer group are committed after the tables, so they may be behind. Records below a table's
+/// mark are skipped. That is decided for each table, because a transform may route one partition to several, and a
+/// crash may fall between their commits.
 /// </remarks>
 internal sealed class PartitionFeed(IcebergTables tables)
 {
@@ -59,7 +60,8 @@ internal sealed class PartitionFeed(IcebergTables tables)
     /// <summary>Commits objects that are in the store. After a failure, call it again with the same objects.</summary>
     public async Task CommitAsync(IEnumerable<OpenObject> objects, CancellationToken cancellation)
     {
-        foreach (var topicObjects in objects.Where(openObject => openObject.File is not null).GroupBy(openObject => openObject.Topic))
+        foreach (var topicObjects in objects.Where(openObject => openObject.File is not null)
+            .GroupBy(openObject => openObject.Topic))
         {
             var progress = _progressByTopic[topicObjects.Key];
             var files = topicObjects.Select(openObject => openObject.File!).ToList();

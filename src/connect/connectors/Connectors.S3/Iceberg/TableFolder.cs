@@ -6,8 +6,8 @@ namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>The metadata of one table in a bucket, as Iceberg lays out tables without a catalog.</summary>
 /// <remarks>
-/// Creating <c>vN.metadata.json</c> makes commit N. <c>version-hint.text</c> follows, and never goes back. An old version is deleted
-/// only after the hint has passed it, so a search that starts at the hint never meets a gap.
+/// Creating <c>vN.metadata.json</c> makes commit N. <c>version-hint.text</c> follows, and never goes back. An old
+/// version is deleted only after the hint has passed it, so a search that starts at the hint never meets a gap.
 /// </remarks>
 /// <param name="folder">The table's folder, without a slash at its end.</param>
 /// <param name="kept">How many versions keep their files.</param>
@@ -33,7 +33,8 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
                 newest = next;
             }
 
-            if (newest.Number == hinted || await bucket.TryReplaceAsync(Hint, Encoding.ASCII.GetBytes($"{newest.Number}"), hint, cancellation))
+            if (newest.Number == hinted
+                || await bucket.TryReplaceAsync(Hint, Encoding.ASCII.GetBytes($"{newest.Number}"), hint, cancellation))
             {
                 return newest;
             }
@@ -59,9 +60,13 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
         return file?.Bytes ?? throw new ConnectException($"The table's file {address} is missing.");
     }
 
-    public Task DeleteAsync(string address, CancellationToken cancellation) => bucket.DeleteAsync(GetObjectName(address), cancellation);
+    public Task DeleteAsync(string address, CancellationToken cancellation) =>
+        bucket.DeleteAsync(GetObjectName(address), cancellation);
 
-    /// <summary>Deletes the version that a commit has pushed out, its list, and the manifests that the version after it has merged.</summary>
+    /// <summary>
+    /// Deletes the version that a commit has pushed out, its list, and the manifests that the version after it has
+    /// merged.
+    /// </summary>
     public async Task CleanAsync(long committed, CancellationToken cancellation)
     {
         if (committed <= kept || await FindVersionAsync(committed - kept, cancellation) is not { } old)
@@ -71,7 +76,8 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
 
         // Another task may be deleting the later version. Then it is unknown what was merged, and the manifests stay.
         if (await FindManifestListAsync(old, cancellation) is { } before
-            && await FindManifestListAsync(await FindVersionAsync(old.Number + 1, cancellation), cancellation) is { } after)
+            && await FindManifestListAsync(await FindVersionAsync(old.Number + 1, cancellation), cancellation)
+                is { } after)
         {
             await Task.WhenAll(before.Except(after).Select(merged => DeleteAsync(merged.Path, cancellation)));
         }
@@ -94,10 +100,12 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
         }
 
         return await FindVersionAsync(hinted, cancellation)
-            ?? throw new ConnectException($"The table {Location} has no version {hinted}, which its version-hint.text names.");
+            ?? throw new ConnectException(
+                $"The table {Location} has no version {hinted}, which its version-hint.text names.");
     }
 
-    private async Task<IEnumerable<Manifest>?> FindManifestListAsync(TableVersion? version, CancellationToken cancellation)
+    private async Task<IEnumerable<Manifest>?> FindManifestListAsync(
+        TableVersion? version, CancellationToken cancellation)
     {
         if (version is null)
         {

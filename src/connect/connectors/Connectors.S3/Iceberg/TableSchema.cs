@@ -4,7 +4,9 @@ using System.Text.Json.Nodes;
 namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>The columns of a table, in the JSON of Iceberg's specification. Immutable.</summary>
-/// <remarks>Every column is optional, so that any file may lack it. A column keeps its id and its name for ever.</remarks>
+/// <remarks>
+/// Every column is optional, so that any file may lack it. A column keeps its id and its name for ever.
+/// </remarks>
 /// <param name="lastId">The highest id that was given to a column.</param>
 internal sealed class TableSchema(JsonArray fields, int lastId)
 {
@@ -15,8 +17,15 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
     private static readonly (string Name, Schema Schema)[] Primitives =
     [
-        ("boolean", Schema.Boolean), ("int", Schema.Int32), ("long", Schema.Int64), ("float", Schema.Float32), ("double", Schema.Float64),
-        ("string", Schema.String), ("binary", Schema.Bytes), ("date", LogicalTypes.DateSchema), ("time", LogicalTypes.TimeSchema),
+        ("boolean", Schema.Boolean),
+        ("int", Schema.Int32),
+        ("long", Schema.Int64),
+        ("float", Schema.Float32),
+        ("double", Schema.Float64),
+        ("string", Schema.String),
+        ("binary", Schema.Bytes),
+        ("date", LogicalTypes.DateSchema),
+        ("time", LogicalTypes.TimeSchema),
         ("timestamptz", LogicalTypes.TimestampSchema),
     ];
 
@@ -30,7 +39,10 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
     public JsonObject ToJson(int id) => new() { ["type"] = "struct", ["schema-id"] = id, ["fields"] = Fields };
 
-    /// <summary>Tells readers which column a name means in a file without field ids. Tables may have such files from earlier releases.</summary>
+    /// <summary>
+    /// Tells readers which column a name means in a file without field ids. Tables may have such files from earlier
+    /// releases.
+    /// </summary>
     public string ToNameMapping() => CreateNameMapping(_root).ToJsonString();
 
     public Schema ToSchema() => ToConnectSchema(_root);
@@ -38,17 +50,21 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     /// <summary>A sentence about a column that query engines cannot read; null if there is none.</summary>
     public string? FindProblem() => ColumnNames.FindProblem(ListColumns(_root, []), acceptedId: 0);
 
-    /// <summary>The field ids of a file whose columns the table has, in the order of the elements of its Parquet schema.</summary>
+    /// <summary>
+    /// The field ids of a file whose columns the table has, in the order of the elements of its Parquet schema.
+    /// </summary>
     /// <returns>Null for the repeated group within a list or a map, which has no id.</returns>
     public IEnumerable<int?> GetFieldIds(Schema file) => GetFieldIds(file, _root);
 
     /// <summary>Adds the columns of a file, and widens int to long and float to double.</summary>
     /// <param name="settled">
-    /// For a guessed schema, whose whole numbers can still be written as fractions: the last id in the stored table. Later columns have no files yet,
-    /// and may turn from long to double.
+    /// For a guessed schema, whose whole numbers can still be written as fractions: the last id in the stored table.
+    /// Later columns have no files yet, and may turn from long to double.
     /// </param>
     /// <returns>The same instance if nothing changes.</returns>
-    /// <exception cref="DataException">A column has another type, or a new column would make the table unreadable.</exception>
+    /// <exception cref="DataException">
+    /// A column has another type, or a new column would make the table unreadable.
+    /// </exception>
     public TableSchema With(Schema file, int? settled = null)
     {
         var root = _root.DeepClone().AsObject();
@@ -104,10 +120,21 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
                     owner[key] = CreateStructType([]);
                     break;
                 case (null, "list"):
-                    owner[key] = new JsonObject { ["type"] = fileType, ["element-id"] = NextId(), ["element-required"] = false };
+                    owner[key] = new JsonObject
+                    {
+                        ["type"] = fileType,
+                        ["element-id"] = NextId(),
+                        ["element-required"] = false,
+                    };
                     break;
                 case (null, "map"):
-                    owner[key] = new JsonObject { ["type"] = fileType, ["key-id"] = NextId(), ["value-id"] = NextId(), ["value-required"] = false };
+                    owner[key] = new JsonObject
+                    {
+                        ["type"] = fileType,
+                        ["key-id"] = NextId(),
+                        ["value-id"] = NextId(),
+                        ["value-required"] = false,
+                    };
                     break;
                 case (null, _) or ("int", "long") or ("float", "double"):
                 case ("long", "double") when id > settled:
@@ -137,8 +164,8 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     }
 
     /// <summary>
-    /// Fits a schema of <see cref="SchemaGuess"/> to the table: whole numbers become fractions where the table has those, and a field whose type is
-    /// not known yet is left out, so that a later value decides it.
+    /// Fits a schema of <see cref="SchemaGuess"/> to the table: whole numbers become fractions where the table has
+    /// those, and a field whose type is not known yet is left out, so that a later value decides it.
     /// </summary>
     /// <returns>Null if no field is left.</returns>
     public Schema? Fit(Schema guessed) => Fit(guessed, _root);
@@ -153,7 +180,9 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
                 var elementType = GetTypeName(type) == "list" ? type!["element"] : null;
                 var item = Fit(guessed.ValueSchema!, elementType);
                 return item is null ? null : Schema.OfArray(item).Optional();
-            case SchemaType.Int64 when guessed.Name is null && !SchemaGuess.IsLarge(guessed) && GetTypeName(type) == "double":
+            case SchemaType.Int64 when guessed.Name is null
+                && !SchemaGuess.IsLarge(guessed)
+                && GetTypeName(type) == "double":
                 return Schema.Float64.Optional();
         }
 
@@ -201,11 +230,14 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         (_, SchemaType.Int8 or SchemaType.Int16) => "int",
         (LogicalTypes.Decimal, SchemaType.Bytes) when ParquetRow.IsText(schema) => "string",
         (LogicalTypes.Decimal, SchemaType.Bytes) => string.Create(
-            CultureInfo.InvariantCulture, $"{DecimalPrefix}{ParquetRow.DecimalDigits}, {LogicalTypes.ScaleOf(schema)})"),
+            CultureInfo.InvariantCulture,
+            $"{DecimalPrefix}{ParquetRow.DecimalDigits}, {LogicalTypes.ScaleOf(schema)})"),
         _ => GetPrimitiveName(schema),
     };
 
-    /// <summary>Takes the last match, because logical types are listed after the plain types that they refine.</summary>
+    /// <summary>
+    /// Takes the last match, because logical types are listed after the plain types that they refine.
+    /// </summary>
     private static string GetPrimitiveName(Schema schema)
     {
         var ofSameType = Primitives.Where(primitive => primitive.Schema.Type == schema.Type);
@@ -220,7 +252,8 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
             "struct" => Schema.OfStruct(null, [.. type["fields"]!.AsArray().Select(ToField)]),
             "list" => Schema.OfArray(ToConnectSchema(type["element"]!)),
             "map" => Schema.OfMap(ToConnectSchema(type["key"]!), ToConnectSchema(type["value"]!)),
-            _ when name.StartsWith(DecimalPrefix, StringComparison.Ordinal) => LogicalTypes.DecimalSchema(ParseScale(name)),
+            _ when name.StartsWith(DecimalPrefix, StringComparison.Ordinal) =>
+                LogicalTypes.DecimalSchema(ParseScale(name)),
             _ => Primitives.Single(primitive => primitive.Name == name).Schema,
         };
         return schema.Optional();
@@ -261,11 +294,13 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         {
             SchemaType.Struct => schema.Fields.SelectMany(field => GetChildIds(field.Name, field.Schema)),
             SchemaType.Array => [null, .. GetChildIds("element", schema.ValueSchema!)],
-            SchemaType.Map => [null, .. GetChildIds("key", schema.KeySchema!), .. GetChildIds("value", schema.ValueSchema!)],
+            SchemaType.Map =>
+                [null, .. GetChildIds("key", schema.KeySchema!), .. GetChildIds("value", schema.ValueSchema!)],
             _ => [],
         };
 
-        IEnumerable<int?> GetChildIds(string name, Schema inner) => GetFieldIds(inner, children[name].Type).Prepend(children[name].Id);
+        IEnumerable<int?> GetChildIds(string name, Schema inner) =>
+            GetFieldIds(inner, children[name].Type).Prepend(children[name].Id);
     }
 
     private static JsonArray CreateNameMapping(JsonNode type)

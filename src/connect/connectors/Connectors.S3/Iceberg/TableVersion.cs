@@ -4,16 +4,24 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Connectors.S3.Iceberg;
 
-/// <summary>How far a table has the records of one partition. It is a property of the table, so one commit changes it and the rows.</summary>
+/// <summary>
+/// How far a table has the records of one partition. It is a property of the table, so one commit changes it and the
+/// rows.
+/// </summary>
 /// <param name="Next">The offset after the last record.</param>
-/// <param name="LatestMs">The latest timestamp among the records. A later one at an earlier offset is of a topic that was created again.</param>
+/// <param name="LatestMs">
+/// The latest timestamp among the records. A later one at an earlier offset is of a topic that was created again.
+/// </param>
 /// <param name="File">Names the commit, so that a task recognizes its own after a lost response.</param>
 internal sealed record Mark(long Next, long LatestMs, string File);
 
 /// <summary>What one commit changes: it adds columns, or it adds files and moves the mark of their partition.</summary>
-internal sealed record TableChange(TableSchema Schema, IReadOnlyList<DataFile> Files, (SinkPartition Partition, Mark Mark)? Progress = null);
+internal sealed record TableChange(
+    TableSchema Schema, IReadOnlyList<DataFile> Files, (SinkPartition Partition, Mark Mark)? Progress = null);
 
-/// <summary>One version of a table: the content of its file <c>vN.metadata.json</c>. Immutable, and without I/O.</summary>
+/// <summary>
+/// One version of a table: the content of its file <c>vN.metadata.json</c>. Immutable, and without I/O.
+/// </summary>
 internal sealed class TableVersion
 {
     /// <summary>How many snapshots a version lists, for queries of earlier times.</summary>
@@ -38,7 +46,9 @@ internal sealed class TableVersion
         }
     }
 
-    /// <summary>The version's number, which is also the sequence number of its snapshot. 0 for a table that does not exist yet.</summary>
+    /// <summary>
+    /// The version's number, which is also the sequence number of its snapshot. 0 for a table that does not exist yet.
+    /// </summary>
     public long Number { get; }
 
     public TableSchema Schema { get; }
@@ -63,7 +73,9 @@ internal sealed class TableVersion
         ["snapshots"] = new JsonArray(),
     });
 
-    /// <exception cref="ConnectException">This connector has not written the version, or has written it elsewhere.</exception>
+    /// <exception cref="ConnectException">
+    /// This connector has not written the version, or has written it elsewhere.
+    /// </exception>
     public static TableVersion Read(long number, byte[] file, string location)
     {
         try
@@ -96,9 +108,12 @@ internal sealed class TableVersion
             long.Parse(next, CultureInfo.InvariantCulture), long.Parse(latestMs, CultureInfo.InvariantCulture), file);
     }
 
-    /// <summary>Whether this version lists another snapshot with the number of that version, which was then never committed.</summary>
+    /// <summary>
+    /// Whether this version lists another snapshot with the number of that version, which was then never committed.
+    /// </summary>
     public bool ExcludesSnapshotOf(TableVersion attempt) => _json["snapshots"]!.AsArray().Any(
-        snapshot => (long)snapshot!["sequence-number"]! == attempt.Number && (string?)snapshot["manifest-list"] != attempt.ManifestList);
+        snapshot => (long)snapshot!["sequence-number"]! == attempt.Number
+            && (string?)snapshot["manifest-list"] != attempt.ManifestList);
 
     /// <summary>The id that a schema has in the next version.</summary>
     public int GetSchemaId(TableSchema schema)
@@ -107,7 +122,10 @@ internal sealed class TableVersion
         return schema == Schema ? currentId : currentId + 1;
     }
 
-    /// <summary>The next version. It has a snapshot of its own even without new files, because old versions are deleted with their lists.</summary>
+    /// <summary>
+    /// The next version. It has a snapshot of its own even without new files, because old versions are deleted with
+    /// their lists.
+    /// </summary>
     public TableVersion Append(long snapshot, string manifestList, TableChange change, long nowMs)
     {
         var (schema, files, progress) = change;
@@ -146,7 +164,8 @@ internal sealed class TableVersion
         if (progress is not null)
         {
             var (partition, mark) = progress.Value;
-            json["properties"]![GetMarkKey(partition)] = string.Create(CultureInfo.InvariantCulture, $"{mark.Next},{mark.LatestMs},{mark.File}");
+            json["properties"]![GetMarkKey(partition)] = string.Create(
+                CultureInfo.InvariantCulture, $"{mark.Next},{mark.LatestMs},{mark.File}");
         }
 
         json["last-sequence-number"] = number;
@@ -184,7 +203,8 @@ internal sealed class TableVersion
         ["timestamp-ms"] = (long)snapshot["timestamp-ms"]!,
     };
 
-    private static string GetMarkKey(SinkPartition partition) => $"milena.offset.{partition.Topic}.{partition.Partition}";
+    private static string GetMarkKey(SinkPartition partition) =>
+        $"milena.offset.{partition.Topic}.{partition.Partition}";
 
     private JsonNode? FindLastEntry(string list) => _json[list]!.AsArray().LastOrDefault();
 }

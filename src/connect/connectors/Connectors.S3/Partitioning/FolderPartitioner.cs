@@ -12,11 +12,13 @@ internal abstract class FolderPartitioner
         var delimiter = config.GetString(SinkConfig.DirectoryDelimiter);
         return PartitionConfig.GetPartitionerName(config) switch
         {
-            PartitionConfig.ByField => new FieldPartitioner([.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], delimiter),
+            PartitionConfig.ByField => new FieldPartitioner(
+                [.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], delimiter),
             PartitionConfig.ByTime =>
                 new TimePartitioner(config, GetPathFormat(config), config.GetLong(PartitionConfig.Duration)),
             PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.GetDailyFormat(delimiter), 0),
-            PartitionConfig.ByHour => new TimePartitioner(config, $"{TimePartitioner.GetDailyFormat(delimiter)}{delimiter}'hour'=HH", 0),
+            PartitionConfig.ByHour =>
+                new TimePartitioner(config, $"{TimePartitioner.GetDailyFormat(delimiter)}{delimiter}'hour'=HH", 0),
             _ => new KafkaPartitioner(),
         };
     }
@@ -41,7 +43,8 @@ internal sealed class KafkaPartitioner : FolderPartitioner
     {
         if (_last.Partition != record.Origin.Partition)
         {
-            _last = (record.Origin.Partition, string.Create(CultureInfo.InvariantCulture, $"partition={record.Origin.Partition}"));
+            _last = (record.Origin.Partition,
+                string.Create(CultureInfo.InvariantCulture, $"partition={record.Origin.Partition}"));
         }
 
         return _last.Folder;
@@ -67,7 +70,9 @@ internal sealed class FieldPartitioner : FolderPartitioner
     }
 
     public override string FolderOf(SinkRecord record, DateTimeOffset time) =>
-        string.Join(_delimiter, _fields.Select(field => $"{field}={FormatFieldValue(field, RecordFields.Find(record.Value, field))}"));
+        string.Join(
+            _delimiter,
+            _fields.Select(field => $"{field}={FormatFieldValue(field, RecordFields.Find(record.Value, field))}"));
 
     private static string FormatFieldValue(string field, object? value) => value switch
     {
@@ -77,7 +82,8 @@ internal sealed class FieldPartitioner : FolderPartitioner
         sbyte or short or int or long => Convert.ToString(value, CultureInfo.InvariantCulture)!,
         DateOnly date => date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
         WideTime far => far.ToString(""),
-        _ => throw new DataException($"The field '{field}' is {value.GetType().Name}. Folders are made of texts, whole numbers, dates and booleans."),
+        _ => throw new DataException(
+            $"The field '{field}' is {value.GetType().Name}. Folders are made of texts, whole numbers, dates and booleans."),
     };
 }
 

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Names objects by the topic, partition and offset of their first record, so that the same records always make the same object.</summary>
+/// <summary>
+/// Names objects by the topic, partition and offset of their first record, so that the same records always make the
+/// same object.
+/// </summary>
 internal sealed class ObjectNames(ConfigValues config)
 {
     /// <summary>The maximum length of an object's name, the same in all stores.</summary>
@@ -35,8 +38,8 @@ internal sealed class ObjectNames(ConfigValues config)
     }
 
     /// <summary>
-    /// The name of an object that starts with this record, without its extension. It uses the record's original topic, which differs from the
-    /// folder's if a transform has changed it.
+    /// The name of an object that starts with this record, without its extension. It uses the record's original topic,
+    /// which differs from the folder's if a transform has changed it.
     /// </summary>
     /// <param name="offset">The number in the name.</param>
     /// <exception cref="DataException">No store would accept the name.</exception>
@@ -46,7 +49,8 @@ internal sealed class ObjectNames(ConfigValues config)
             + $"{_fileDelimiter}{offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
         if (Encoding.UTF8.GetByteCount(name) > MaxBytes - ReservedSuffixBytes)
         {
-            throw new DataException($"The object's name would be longer than the {MaxBytes} bytes that stores take: {name[..100]}...");
+            throw new DataException(
+                $"The object's name would be longer than the {MaxBytes} bytes that stores take: {name[..100]}...");
         }
 
         // Refuse segments of one or two dots, which would be resolved as relative paths in the URL.

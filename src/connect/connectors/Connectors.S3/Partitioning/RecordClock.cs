@@ -12,7 +12,9 @@ internal enum TimeSource
 /// <summary>Finds the time of a record.</summary>
 internal sealed class RecordClock(TimeSource source, string field)
 {
-    /// <summary>The earliest time accepted, with a margin so that adding a zone's offset stays within the calendar.</summary>
+    /// <summary>
+    /// The earliest time accepted, with a margin so that adding a zone's offset stays within the calendar.
+    /// </summary>
     private static readonly long MinTimeMs = DateTimeOffset.MinValue.AddDays(2).ToUnixTimeMilliseconds();
     private static readonly long MaxTimeMs = DateTimeOffset.MaxValue.AddDays(-2).ToUnixTimeMilliseconds();
 
@@ -20,8 +22,8 @@ internal sealed class RecordClock(TimeSource source, string field)
     public bool IsWallclock => source == TimeSource.Wallclock;
 
     /// <summary>
-    /// Creates the clock. Without a time-based partitioner or an explicit extractor it uses the record's timestamp, so that a replay
-    /// makes the same objects.
+    /// Creates the clock. Without a time-based partitioner or an explicit extractor it uses the record's timestamp, so
+    /// that a replay makes the same objects.
     /// </summary>
     public static RecordClock From(ConfigValues config)
     {
@@ -51,10 +53,13 @@ internal sealed class RecordClock(TimeSource source, string field)
         sbyte or short or int or long => FromMs(Convert.ToInt64(value, CultureInfo.InvariantCulture)),
         float number when IsInRange(number) => FromMs((long)number),
         double number when IsInRange(number) => FromMs((long)number),
-        string text when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var ms) => FromMs(ms),
+        string text when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var ms) =>
+            FromMs(ms),
         // Accept only strings that start with a year, as in ISO 8601, so that day and month cannot be confused.
         string { Length: >= 10 } text
-            when text[4] == '-' && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) =>
+            when text[4] == '-'
+                && DateTimeOffset.TryParse(
+                    text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) =>
             FromMs(time.ToUnixTimeMilliseconds()),
         _ => throw new DataException(
             $"The field '{field}' has no time but {value ?? "null"}. It must be milliseconds since 1970 or a text such as 2026-05-01T12:00:00Z."),

@@ -5,7 +5,9 @@ internal static class RecordFields
 {
     /// <param name="name">Dots separate nested fields, unless a field has the whole name.</param>
     /// <returns>Null where it has no value.</returns>
-    /// <exception cref="DataException">The value's schema has no such field, or the value has no fields at all.</exception>
+    /// <exception cref="DataException">
+    /// The value's schema has no such field, or the value has no fields at all.
+    /// </exception>
     public static object? Find(object? value, string name) => value switch
     {
         Struct fields => FindInStruct(fields, name),

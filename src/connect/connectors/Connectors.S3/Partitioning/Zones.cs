@@ -31,7 +31,9 @@ internal static class Zones
         return TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(name), out var zone) ? zone : null;
     }
 
-    /// <summary>The next time at which a period ends, counted from midnight. The last one of a day ends with the day.</summary>
+    /// <summary>
+    /// The next time at which a period ends, counted from midnight. The last one of a day ends with the day.
+    /// </summary>
     public static DateTimeOffset NextPeriod(this TimeZoneInfo zone, DateTimeOffset now, TimeSpan period)
     {
         var midnight = GetStartOfDay(zone, TimeZoneInfo.ConvertTime(now, zone).Date);

@@ -28,22 +28,26 @@ public abstract class BucketSourceConnector : SourceConnector
 
     public override IEnumerable<string> OtherKeys => [.. SourceConfig.WithoutEffect, .. _kind.WithoutEffect];
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         _kind.FindProblemsAsync(config, SourceConfig.FindProblems(config), cancellation);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        context.ReportStatus("settings", ConfigCheck.DescribeIgnored(config, SourceConfig.WithoutEffect.Concat(_kind.WithoutEffect)));
+        context.ReportStatus(
+            "settings", ConfigCheck.DescribeIgnored(config, SourceConfig.WithoutEffect.Concat(_kind.WithoutEffect)));
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max).Select(task => CreateTaskSettings(task, max))]);
 
     public override bool? IsExactlyOnce(ConfigValues config) => true;
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset) =>
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset) =>
         ReadPosition.Check(partition, offset);
 
     public override SourceTask CreateTask() => new BucketSourceTask(_kind);

@@ -105,13 +105,15 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         var position = _plan.Positions[stored.Series];
         var number = stored.Offset;
 
-        // A value that holds the separator counts as several, so the count of one object of bytes says nothing about the records of the next.
+        // A value that holds the separator counts as several, so the count of one object of bytes says nothing about
+        // the records of the next.
         if (stored.Main.Format == FormatConfig.Bytes && stored.Offset > position.Object)
         {
             position = position with { Next = stored.Offset };
         }
 
-        // Each record is held back until the next one is read, because the offset of the last one says that the object is done.
+        // Each record is held back until the next one is read, because the offset of the last one says that the object
+        // is done.
         StoredRecord? pending = null;
         await foreach (var record in copy.ReadAsync(_context, _config))
         {

@@ -6,7 +6,9 @@ namespace Milena.Connectors.S3;
 
 internal sealed record StoredRecord(SchemaAndValue Key, SchemaAndValue Value, IReadOnlyList<Header> Headers);
 
-/// <summary>A local copy of an object with its keys and headers. It puts together what <see cref="ObjectPart"/> has taken apart.</summary>
+/// <summary>
+/// A local copy of an object with its keys and headers. It puts together what <see cref="ObjectPart"/> has taken apart.
+/// </summary>
 internal sealed class ObjectCopy(SinkObject original) : IDisposable
 {
     /// <summary>Larger objects go into a temporary file.</summary>
@@ -103,7 +105,8 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
         }
     }
 
-    private static async ValueTask<SchemaAndValue> ReadRequiredAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
+    private static async ValueTask<SchemaAndValue> ReadRequiredAsync(
+        IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
     {
         if (!await MoveNextAsync(reader, part))
         {
@@ -119,7 +122,8 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
     private static SchemaAndValue GetField(object? value, string name, SinkObjectPart part) => value switch
     {
         Struct fields when fields.Schema.FieldOf(name) is { } field => new SchemaAndValue(field.Schema, fields[name]),
-        IReadOnlyDictionary<object, object?> fields when fields.TryGetValue(name, out var found) => new SchemaAndValue(null, found),
+        IReadOnlyDictionary<object, object?> fields when fields.TryGetValue(name, out var found) =>
+            new SchemaAndValue(null, found),
         _ => throw CreateDamageError(part, $"A record has no field '{name}'."),
     };
 
@@ -134,14 +138,17 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
         var headers = new List<Header>(list.Count);
         foreach (var item in list)
         {
-            var name = GetField(item, "key", part).Value as string ?? throw CreateDamageError(part, "A header has no name.");
+            var name = GetField(item, "key", part).Value as string
+                ?? throw CreateDamageError(part, "A header has no name.");
             headers.Add(new Header(name, Schema.String.Optional(), GetField(item, "value", part).Value));
         }
 
         return headers;
     }
 
-    /// <summary>A separator within a key or a value would shift all that follow, so this comes before the first record.</summary>
+    /// <summary>
+    /// A separator within a key or a value would shift all that follow, so this comes before the first record.
+    /// </summary>
     private async Task CheckCountsAsync(ISourceTaskContext context, ConfigValues config)
     {
         var counts = new Dictionary<SinkObjectPart, long>();
@@ -164,20 +171,25 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
         }
     }
 
-    private IAsyncEnumerator<SchemaAndValue>? OpenReader(SinkObjectPart? part, ISourceTaskContext context, ConfigValues config) =>
+    private IAsyncEnumerator<SchemaAndValue>? OpenReader(
+        SinkObjectPart? part, ISourceTaskContext context, ConfigValues config) =>
         part is null ? null : ReadValuesAsync(part, context, config).GetAsyncEnumerator();
 
-    private async IAsyncEnumerable<SchemaAndValue> ReadValuesAsync(SinkObjectPart part, ISourceTaskContext context, ConfigValues config)
+    private async IAsyncEnumerable<SchemaAndValue> ReadValuesAsync(
+        SinkObjectPart part, ISourceTaskContext context, ConfigValues config)
     {
         _contents[part].Position = 0;
-        await using var unpacked = part.IsGzip ? new GZipStream(_contents[part], CompressionMode.Decompress, leaveOpen: true) : null;
+        await using var unpacked = part.IsGzip
+            ? new GZipStream(_contents[part], CompressionMode.Decompress, leaveOpen: true)
+            : null;
         var content = unpacked ?? _contents[part];
         var values = part.Format switch
         {
             FormatConfig.Parquet => ParquetValues.ReadAsync(content),
             FormatConfig.Avro => StreamValues.ReadAvro(content, context).ToAsyncEnumerable(),
             FormatConfig.Json => StreamValues.ReadJson(content).ToAsyncEnumerable(),
-            _ => StreamValues.ReadBytes(content, Encoding.UTF8.GetBytes(BytesFormat.GetSeparator(config))).ToAsyncEnumerable(),
+            _ => StreamValues.ReadBytes(content, Encoding.UTF8.GetBytes(BytesFormat.GetSeparator(config)))
+                .ToAsyncEnumerable(),
         };
         await foreach (var value in values)
         {

@@ -5,13 +5,16 @@ using SchemaType = Milena.Connect.Api.SchemaType;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Puts rows together from the columns that <see cref="ParquetRow"/> has made. One row group is in memory at a time.</summary>
+/// <summary>
+/// Puts rows together from the columns that <see cref="ParquetRow"/> has made. One row group is in memory at a time.
+/// </summary>
 /// <remarks>The library's own reader of rows leaves out the nulls in lists.</remarks>
 internal static class ParquetValues
 {
     public static async IAsyncEnumerable<SchemaAndValue> ReadAsync(Stream content)
     {
-        await using var file = await ParquetReader.CreateAsync(content, new ParquetOptions { UseDateOnlyTypeForDates = true, UseBigDecimal = true });
+        await using var file = await ParquetReader.CreateAsync(
+            content, new ParquetOptions { UseDateOnlyTypeForDates = true, UseBigDecimal = true });
         var row = CreateStructNode(file.Schema.Fields, isOptional: false, 0, 0);
         for (var index = 0; index < file.RowGroupCount; index++)
         {
@@ -81,8 +84,14 @@ internal static class ParquetValues
     private static Node CreateStructNode(IReadOnlyList<Field> fields, bool isOptional, int definition, int repetition)
     {
         var inner = fields.Select(field => CreateNode(field, definition, repetition)).ToList();
-        var schema = Schema.OfStruct(null, [.. fields.Zip(inner, (field, node) => new Connect.Api.Field(field.Name, node.Schema))]);
-        return new Node(schema with { IsOptional = isOptional }, definition, repetition, inner, [.. inner.SelectMany(node => node.Columns)]);
+        var schema = Schema.OfStruct(
+            null, [.. fields.Zip(inner, (field, node) => new Connect.Api.Field(field.Name, node.Schema))]);
+        return new Node(
+            schema with { IsOptional = isOptional },
+            definition,
+            repetition,
+            inner,
+            [.. inner.SelectMany(node => node.Columns)]);
     }
 
     private static Node CreateNode(Field field, int definition, int repetition)
@@ -98,16 +107,28 @@ internal static class ParquetValues
                 return CreateStructNode(nested.Fields, field.IsNullable, definition, repetition);
             case ListField list:
                 var item = CreateNode(list.Item, definition + 1, repetition + 1);
-                return new Node(Schema.OfArray(item.Schema) with { IsOptional = field.IsNullable }, definition, repetition, [item], item.Columns);
+                return new Node(
+                    Schema.OfArray(item.Schema) with { IsOptional = field.IsNullable },
+                    definition,
+                    repetition,
+                    [item],
+                    item.Columns);
             case MapField map:
                 var key = CreateNode(map.Key, definition + 1, repetition + 1);
                 var value = CreateNode(map.Value, definition + 1, repetition + 1);
-                var schema = Schema.OfMap(key.Schema with { IsOptional = false }, value.Schema) with { IsOptional = field.IsNullable };
+                var schema = Schema.OfMap(key.Schema with { IsOptional = false }, value.Schema) with
+                {
+                    IsOptional = field.IsNullable,
+                };
                 return new Node(schema, definition, repetition, [key, value], [.. key.Columns, .. value.Columns]);
-            case DataField data when data.MaxDefinitionLevel == definition && data.MaxRepetitionLevel == repetition && CreateColumn(data) is { } column:
-                return new Node(column.Schema with { IsOptional = field.IsNullable }, definition, repetition, [], [column]);
+            case DataField data when data.MaxDefinitionLevel == definition
+                && data.MaxRepetitionLevel == repetition
+                && CreateColumn(data) is { } column:
+                return new Node(
+                    column.Schema with { IsOptional = field.IsNullable }, definition, repetition, [], [column]);
             default:
-                throw new DataException($"The column {field.Path} has a type or a layout that the sink does not write.");
+                throw new DataException(
+                    $"The column {field.Path} has a type or a layout that the sink does not write.");
         }
     }
 
@@ -119,10 +140,13 @@ internal static class ParquetValues
                 new Column<int>(field, LogicalTypes.TimeSchema, ToTimeOfDay),
             TimeDataField => null,
             DecimalDataField number => new Column<Parquet.Data.BigDecimal>(
-                field, LogicalTypes.DecimalSchema(number.Scale), value => new BigDecimal(value.UnscaledValue, number.Scale)),
+                field,
+                LogicalTypes.DecimalSchema(number.Scale),
+                value => new BigDecimal(value.UnscaledValue, number.Scale)),
             _ when HasType<DateOnly>() => new Column<DateOnly>(field, LogicalTypes.DateSchema, value => value),
             DateTimeDataField { Unit: DateTimeTimeUnit.Millis, DateTimeFormat: not DateTimeFormat.Impala } =>
-                new Column<DateTime>(field, LogicalTypes.TimestampSchema, value => DateTime.SpecifyKind(value, DateTimeKind.Utc)),
+                new Column<DateTime>(
+                    field, LogicalTypes.TimestampSchema, value => DateTime.SpecifyKind(value, DateTimeKind.Utc)),
             _ when HasType<bool>() => new Column<bool>(field, Schema.Boolean, value => value),
             _ when HasType<int>() => new Column<int>(field, Schema.Int32, value => value),
             _ when HasType<long>() => new Column<long>(field, Schema.Int64, value => value),
@@ -185,7 +209,10 @@ internal static class ParquetValues
             _entryIndex = 0;
             _valueIndex = 0;
             await group.ReadRawAsync<T>(
-                dataField, _values, GetLevelBuffer(_definitions, dataField.MaxDefinitionLevel), GetLevelBuffer(_repetitions, dataField.MaxRepetitionLevel));
+                dataField,
+                _values,
+                GetLevelBuffer(_definitions, dataField.MaxDefinitionLevel),
+                GetLevelBuffer(_repetitions, dataField.MaxRepetitionLevel));
         }
 
         public override object? Take()
@@ -200,6 +227,7 @@ internal static class ParquetValues
         }
 
         /// <returns>Null where the file leaves them out.</returns>
-        private static Memory<int>? GetLevelBuffer(int[] levels, int maxLevel) => maxLevel == 0 ? default(Memory<int>?) : levels.AsMemory();
+        private static Memory<int>? GetLevelBuffer(int[] levels, int maxLevel) =>
+            maxLevel == 0 ? default(Memory<int>?) : levels.AsMemory();
     }
 }

@@ -24,7 +24,8 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     public async Task<IReadOnlyList<SinkObject>> NextAsync(CancellationToken cancellation)
     {
         var unread = (await ListOwnObjectsAsync(cancellation)).Where(IsUnread);
-        var newest = unread.GroupBy(GetPartition).ToDictionary(objects => objects.Key, objects => objects.Last().Offset);
+        var newest = unread.GroupBy(GetPartition)
+            .ToDictionary(objects => objects.Key, objects => objects.Last().Offset);
         var next = new List<SinkObject>();
         string? waitNotice = null;
         if (newest.Count > 0)
@@ -78,7 +79,8 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         return (int.Parse(parts[0], CultureInfo.InvariantCulture), int.Parse(parts[1], CultureInfo.InvariantCulture));
     }
 
-    private static bool? FindBoolean(ConfigValues config, string name) => config.Find(name) is null ? null : config.GetBoolean(name);
+    private static bool? FindBoolean(ConfigValues config, string name) =>
+        config.Find(name) is null ? null : config.GetBoolean(name);
 
     private static (string Topic, int Partition) GetPartition(SinkObject stored) => (stored.Topic, stored.Partition);
 
@@ -114,22 +116,30 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         objects.RemoveAll(stored => !IsOwn(stored));
         foreach (var stored in objects.Where(candidate => !Positions.ContainsKey(candidate.Series)))
         {
-            Positions[stored.Series] = ReadPosition.FromOffset(await context.FindOffsetAsync(ReadPosition.CreateSourcePartition(stored.Series), cancellation));
+            Positions[stored.Series] = ReadPosition.FromOffset(
+                await context.FindOffsetAsync(ReadPosition.CreateSourcePartition(stored.Series), cancellation));
         }
 
         ReportForeignObjects(others);
         return objects;
     }
 
-    /// <summary>Only the first task reports them. An earlier run has reported those that are older than the objects that it has read.</summary>
+    /// <summary>
+    /// Only the first task reports them. An earlier run has reported those that are older than the objects that it has
+    /// read.
+    /// </summary>
     private void ReportForeignObjects(List<ListedObject> others)
     {
-        var readUntil = _foreignNames is null ? Positions.Values.Select(position => position.Written).DefaultIfEmpty().Max() : 0;
-        var added = others.FindAll(other => _foreignNames?.Contains(other.Name) != true && other.Written.ToUnixTimeMilliseconds() > readUntil);
+        var readUntil = _foreignNames is null
+            ? Positions.Values.Select(position => position.Written).DefaultIfEmpty().Max()
+            : 0;
+        var added = others.FindAll(
+            other => _foreignNames?.Contains(other.Name) != true && other.Written.ToUnixTimeMilliseconds() > readUntil);
         _foreignNames = [.. others.Select(other => other.Name)];
         if (added.Count > 0 && _share.TaskIndex == 0)
         {
-            context.ReportDropped(added[^1].Name, "The object is not read, because its name is none that the sink gives.", added.Count);
+            context.ReportDropped(
+                added[^1].Name, "The object is not read, because its name is none that the sink gives.", added.Count);
         }
     }
 }

@@ -3,10 +3,13 @@ namespace Milena.Connectors.S3;
 /// <summary>How far the objects of one partition in one folder have been read. It is the source offset.</summary>
 /// <param name="Object">The offset in the name of the object that was read last.</param>
 /// <param name="Next">
-/// That offset plus the records read. A record counts as its object's offset plus its index, which is never more than its true offset. So a record
-/// that counts less than this has been read, also if a sink has written it into a second object after a crash.
+/// That offset plus the records read. A record counts as its object's offset plus its index, which is never more than
+/// its true offset. So a record that counts less than this has been read, also if a sink has written it into a second
+/// object after a crash.
 /// </param>
-/// <param name="Written">The newest time of the objects that are read to their end, in milliseconds. An object that is newer was replaced.</param>
+/// <param name="Written">
+/// The newest time of the objects that are read to their end, in milliseconds. An object that is newer was replaced.
+/// </param>
 /// <param name="IsDone">Whether <paramref name="Object"/> is read to its end.</param>
 internal sealed record ReadPosition(long Object, long Next, long Written, bool IsDone)
 {
@@ -51,7 +54,8 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
     }
 
     /// <exception cref="ConnectException">A task could not continue from there.</exception>
-    public static void Check(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public static void Check(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (offset is null)
         {
@@ -77,7 +81,9 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
 
     /// <summary>The position at the end of an object.</summary>
     public ReadPosition AdvancePast(SinkObject stored) =>
-        new(Math.Max(Object, stored.Offset), Next, Math.Max(Written, stored.Written), IsDone || stored.Offset >= Object);
+        new(Math.Max(Object, stored.Offset), Next, Math.Max(Written, stored.Written), IsDone
+            || stored.Offset >= Object);
 
-    public Dictionary<string, object?> ToOffset() => new() { ["object"] = Object, ["offset"] = Next, ["written"] = Written, ["done"] = IsDone };
+    public Dictionary<string, object?> ToOffset() =>
+        new() { ["object"] = Object, ["offset"] = Next, ["written"] = Written, ["done"] = IsDone };
 }

@@ -4,12 +4,22 @@ using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The objects that a sink has written for a range of records: their values, and optionally their keys and headers.</summary>
-/// <param name="Series">The name up to the offset. The objects of a series appear in the order of their offsets.</param>
+/// <summary>
+/// The objects that a sink has written for a range of records: their values, and optionally their keys and headers.
+/// </summary>
+/// <param name="Series">
+/// The name up to the offset. The objects of a series appear in the order of their offsets.
+/// </param>
 /// <param name="Offset">That of the first record.</param>
 /// <param name="Values">Null for tombstones.</param>
 internal sealed record SinkObject(
-    string Topic, int Partition, string Series, long Offset, SinkObjectPart? Values, SinkObjectPart? Keys, SinkObjectPart? Headers)
+    string Topic,
+    int Partition,
+    string Series,
+    long Offset,
+    SinkObjectPart? Values,
+    SinkObjectPart? Keys,
+    SinkObjectPart? Headers)
 {
     /// <summary>The part that says how many records there are.</summary>
     public SinkObjectPart Main => Values ?? Keys!;
@@ -43,7 +53,8 @@ internal sealed class SinkObjects
         }
 
         var bytes = config.GetString(FormatConfig.BytesExtension);
-        if (!_endings.ContainsKey(bytes) || SinkConfig.GetSimpleClassName(config.Find(FormatConfig.Values) ?? "") == FormatConfig.Bytes)
+        if (!_endings.ContainsKey(bytes)
+            || SinkConfig.GetSimpleClassName(config.Find(FormatConfig.Values) ?? "") == FormatConfig.Bytes)
         {
             _endings[bytes] = (FormatConfig.Bytes, IsGzip: false);
             _endings[$"{bytes}.gz"] = (FormatConfig.Bytes, IsGzip: true);
@@ -62,7 +73,8 @@ internal sealed class SinkObjects
         var inPath = Regex.Escape(delimiter);
         var inName = Regex.Escape(config.GetString(SinkConfig.FileDelimiter));
 
-        // The delimiter of folders may be a letter of the topic. The end of the name has the topic too, unless a transform has renamed it.
+        // The delimiter of folders may be a letter of the topic. The end of the name has the topic too, unless a
+        // transform has renamed it.
         var folder = $@"((?<topic>[A-Za-z0-9._-]+){inPath}.*{inPath}\k<topic>|(?<topic>[A-Za-z0-9._-]+?){inPath}.*)";
         _namePattern = new Regex(
             $"^(?<series>{Regex.Escape(root)}{folder}{inName}(?<partition>[0-9]{{1,9}}){inName})"
@@ -78,8 +90,10 @@ internal sealed class SinkObjects
     {
         var found = new Dictionary<(string, long), SinkObject>();
         var others = new List<ListedObject>();
-        // Where a sink has written the same records again in another format, the newer object counts. Folders are listed without bytes.
-        foreach (var listed in listing.Where(listedObject => listedObject.Size > 0).OrderBy(listedObject => listedObject.Written))
+        // Where a sink has written the same records again in another format, the newer object counts. Folders are
+        // listed without bytes.
+        foreach (var listed in listing.Where(listedObject => listedObject.Size > 0)
+            .OrderBy(listedObject => listedObject.Written))
         {
             if (_namePattern.Match(listed.Name) is not { Success: true, Groups: var name })
             {
@@ -91,7 +105,8 @@ internal sealed class SinkObjects
             var offset = long.Parse(name["offset"].ValueSpan, CultureInfo.InvariantCulture);
             var partition = int.Parse(name["partition"].ValueSpan, CultureInfo.InvariantCulture);
             var stored = found.GetValueOrDefault((series, offset))
-                ?? new SinkObject(name["topic"].Value, partition, series, offset, Values: null, Keys: null, Headers: null);
+                ?? new SinkObject(
+                    name["topic"].Value, partition, series, offset, Values: null, Keys: null, Headers: null);
             var (format, isGzip) = _endings[name["ending"].Value];
             var part = new SinkObjectPart(listed, format, isGzip);
             found[(series, offset)] = name["part"].Value switch
@@ -113,7 +128,10 @@ internal sealed class SinkObjects
 
     private bool IsWanted(SinkObject stored) => _topics.Count == 0 || _topics.Contains(stored.Topic);
 
-    /// <summary>Keys without values in another folder are no tombstones: their values were deleted, or have an unknown ending.</summary>
+    /// <summary>
+    /// Keys without values in another folder are no tombstones: their values were deleted, or have an unknown ending.
+    /// </summary>
     private bool HasRecords(SinkObject stored) =>
-        stored.Values is not null || (stored.Keys is not null && stored.Series.Contains(_tombstones, StringComparison.Ordinal));
+        stored.Values is not null
+        || (stored.Keys is not null && stored.Series.Contains(_tombstones, StringComparison.Ordinal));
 }

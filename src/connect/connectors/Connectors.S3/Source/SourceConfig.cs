@@ -11,10 +11,14 @@ internal static class SourceConfig
     /// <summary>Set by the connector for each task: its number and the count of tasks, such as <c>0/3</c>.</summary>
     public const string Share = "task.share";
 
-    /// <summary>Settings of Confluent's sources that have no effect here, because the names of the objects tell all that is needed.</summary>
+    /// <summary>
+    /// Settings of Confluent's sources that have no effect here, because the names of the objects tell all that is
+    /// needed.
+    /// </summary>
     public static readonly IReadOnlyList<string> WithoutEffect =
     [
-        PartitionConfig.Partitioner, PartitionConfig.Fields, PartitionConfig.PathFormat, FormatConfig.KeysFormat, FormatConfig.Headers,
+        PartitionConfig.Partitioner, PartitionConfig.Fields, PartitionConfig.PathFormat, FormatConfig.KeysFormat,
+        FormatConfig.Headers,
         "behavior.on.error", "filename.regex", "folders", "schema.cache.size",
     ];
 
@@ -23,18 +27,27 @@ internal static class SourceConfig
 
     private static readonly string[] KeysSharedWithSink =
     [
-        SinkConfig.TopicsDir, SinkConfig.DirectoryDelimiter, SinkConfig.FileDelimiter, SinkConfig.TombstoneFolder, FormatConfig.BytesExtension,
+        SinkConfig.TopicsDir,
+        SinkConfig.DirectoryDelimiter,
+        SinkConfig.FileDelimiter,
+        SinkConfig.TombstoneFolder,
+        FormatConfig.BytesExtension,
         FormatConfig.BytesSeparator,
     ];
 
     public static ConfigDefinition Definition(StoreKind kind) =>
     [
         .. kind.Keys(),
-        new(Topics, ConfigType.List, "The topics whose objects are read. Left out, all.") { Importance = ConfigImportance.High, Group = Group },
+        new(Topics, ConfigType.List, "The topics whose objects are read. Left out, all.")
+        {
+            Importance = ConfigImportance.High,
+            Group = Group,
+        },
         new(kind.PollInterval, ConfigType.Long, "How often the bucket is listed for new objects.")
         {
             Default = "60000", Group = Group,
-            FindProblem = value => (long)value is >= 1 and <= int.MaxValue ? null : $"It must be from 1 to {int.MaxValue}"
+            FindProblem = value =>
+                (long)value is >= 1 and <= int.MaxValue ? null : $"It must be from 1 to {int.MaxValue}"
         },
         new(BatchSize, ConfigType.Int, "The most records that a task passes on at a time.")
         {
@@ -51,17 +64,24 @@ internal static class SourceConfig
         new(FormatConfig.Values, ConfigType.Class, "The end of its name tells an object's format. With ByteArrayFormat, its extension comes first.")
         {
             Importance = ConfigImportance.Low, Group = Group,
-            FindProblem = SinkConfig.OneOf(FormatConfig.Json, FormatConfig.Avro, FormatConfig.Parquet, FormatConfig.Bytes)
+            FindProblem = SinkConfig.OneOf(
+                FormatConfig.Json, FormatConfig.Avro, FormatConfig.Parquet, FormatConfig.Bytes)
         },
         new(Mode, ConfigType.String, "RESTORE_BACKUP reads what the sink has written. There is no other mode.")
         {
-            Default = "RESTORE_BACKUP", Importance = ConfigImportance.Low, Group = Group, AllowedValues = ["RESTORE_BACKUP"]
+            Default = "RESTORE_BACKUP",
+            Importance = ConfigImportance.Low,
+            Group = Group,
+            AllowedValues = ["RESTORE_BACKUP"]
         },
-        .. SinkConfig.Definition(kind).Where(key => KeysSharedWithSink.Contains(key.Name)).Select(key => key with { Group = "As the sink has it" }),
+        .. SinkConfig.Definition(kind)
+            .Where(key => KeysSharedWithSink.Contains(key.Name))
+            .Select(key => key with { Group = "As the sink has it" }),
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
         new[] { SinkConfig.DirectoryDelimiter, SinkConfig.FileDelimiter, FormatConfig.BytesSeparator }
             .Where(name => config.Settings.GetValueOrDefault(name) is "")
-            .Select(name => new ConfigProblem(name, $"What was written with an empty {name} cannot be taken apart again."));
+            .Select(
+                name => new ConfigProblem(name, $"What was written with an empty {name} cannot be taken apart again."));
 }

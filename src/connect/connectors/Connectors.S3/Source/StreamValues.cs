@@ -18,11 +18,12 @@ internal static class StreamValues
     public static IEnumerable<SchemaAndValue> ReadBytes(Stream content, byte[] separator) =>
         SplitStream(content, separator).Select(piece => new SchemaAndValue(Schema.Bytes.Optional(), piece.ToArray()));
 
-    public static IEnumerable<SchemaAndValue> ReadJson(Stream content) => SplitStream(content, [(byte)'\n']).Select(line =>
-    {
-        using var json = JsonDocument.Parse(line, JsonOptions);
-        return new SchemaAndValue(null, ConvertJson(json.RootElement));
-    });
+    public static IEnumerable<SchemaAndValue> ReadJson(Stream content) =>
+        SplitStream(content, [(byte)'\n']).Select(line =>
+        {
+            using var json = JsonDocument.Parse(line, JsonOptions);
+            return new SchemaAndValue(null, ConvertJson(json.RootElement));
+        });
 
     public static IEnumerable<SchemaAndValue> ReadAvro(Stream content, ISourceTaskContext context)
     {
@@ -93,7 +94,8 @@ internal static class StreamValues
 
     private static object? ConvertJson(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => json.EnumerateObject().ToDictionary(property => (object)property.Name, property => ConvertJson(property.Value)),
+        JsonValueKind.Object => json.EnumerateObject()
+            .ToDictionary(property => (object)property.Name, property => ConvertJson(property.Value)),
         JsonValueKind.Array => json.EnumerateArray().Select(ConvertJson).ToList(),
         JsonValueKind.String => json.GetString(),
         JsonValueKind.Number => json.TryGetInt64(out var whole) ? whole : ParseNumber(json.GetRawText()),
@@ -117,8 +119,10 @@ internal static class StreamValues
             return true;
         }
 
-        return double.IsFinite(number) && GetSignificantDigits(text) == GetSignificantDigits(number.ToString(CultureInfo.InvariantCulture));
+        return double.IsFinite(number)
+            && GetSignificantDigits(text) == GetSignificantDigits(number.ToString(CultureInfo.InvariantCulture));
     }
 
-    private static string GetSignificantDigits(string number) => string.Concat(number.Split('e', 'E')[0].Where(char.IsAsciiDigit)).Trim('0');
+    private static string GetSignificantDigits(string number) =>
+        string.Concat(number.Split('e', 'E')[0].Where(char.IsAsciiDigit)).Trim('0');
 }

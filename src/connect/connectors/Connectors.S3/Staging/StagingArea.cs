@@ -3,7 +3,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Keeps the bytes of objects that are not complete: up to a limit in memory, and beyond it in one temporary file.</summary>
+/// <summary>
+/// Keeps the bytes of objects that are not complete: up to a limit in memory, and beyond it in one temporary file.
+/// </summary>
 /// <remarks>Written by one thread at a time. Several may read.</remarks>
 internal sealed class StagingArea(long memoryLimit) : IDisposable
 {
@@ -71,7 +73,8 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
     public static SafeFileHandle CreateFile()
     {
         var path = Path.Combine(Path.GetTempPath(), $"milena-s3-{Guid.NewGuid():N}");
-        var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Delete, FileOptions.DeleteOnClose);
+        var file = File.OpenHandle(
+            path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Delete, FileOptions.DeleteOnClose);
         if (!OperatingSystem.IsWindows())
         {
             // Unlink the file, so that it disappears with the process, even if that is killed.

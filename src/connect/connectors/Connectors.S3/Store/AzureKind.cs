@@ -26,7 +26,11 @@ internal sealed class AzureKind() : StoreKind("azblob")
 
     public override IReadOnlyList<string> WithoutEffect =>
     [
-        "azblob.connection.timeout.ms", "azblob.retry.backoff.ms", "azblob.retry.max.backoff.ms", "azblob.retry.secondary.host", "azblob.retry.type"
+        "azblob.connection.timeout.ms",
+        "azblob.retry.backoff.ms",
+        "azblob.retry.max.backoff.ms",
+        "azblob.retry.secondary.host",
+        "azblob.retry.type"
     ];
 
     protected override string Retries => "azblob.retry.retries";
@@ -50,7 +54,12 @@ internal sealed class AzureKind() : StoreKind("azblob")
         {
             Importance = ConfigImportance.High, Group = Group
         },
-        new(Container, ConfigType.String, "The container. It must exist.") { Default = "default", Importance = ConfigImportance.High, Group = Group },
+        new(Container, ConfigType.String, "The container. It must exist.")
+        {
+            Default = "default",
+            Importance = ConfigImportance.High,
+            Group = Group,
+        },
         new(SasToken, ConfigType.Password, "A shared access signature, in place of the key.") { Group = Group },
         new(ConnectionString, ConfigType.Password, "Account, server and credentials in one, in place of their settings.") { Group = Group },
         new(Url, ConfigType.String, "The account's URL outside of Azure's public cloud, such as http://azurite:10000/devstoreaccount1.")
@@ -63,7 +72,8 @@ internal sealed class AzureKind() : StoreKind("azblob")
     {
         if (FindNonEmpty(config, ConnectionString) is not null && FindNonEmpty(config, Url) is not null)
         {
-            yield return new ConfigProblem(Url, $"{ConnectionString} names the server itself. Leave out one of the two.");
+            yield return new ConfigProblem(
+                Url, $"{ConnectionString} names the server itself. Leave out one of the two.");
         }
         else if (ReadSettings(config).FindProblem(Names) is { } problem)
         {

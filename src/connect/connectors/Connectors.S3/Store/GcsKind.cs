@@ -26,7 +26,8 @@ internal sealed class GcsKind() : StoreKind("gcs")
             KeyJson = FindNonEmpty(config, KeyJson),
             KeyPath = FindNonEmpty(config, KeyPath),
         };
-        return new GcsBucket(WithCommonSettings(settings, config), new GcsSettingNames(Name, $"set {KeyPath} or {KeyJson}"));
+        return new GcsBucket(
+            WithCommonSettings(settings, config), new GcsSettingNames(Name, $"set {KeyPath} or {KeyJson}"));
     }
 
     protected override IEnumerable<ConfigKey> OwnKeys() =>
@@ -40,8 +41,16 @@ internal sealed class GcsKind() : StoreKind("gcs")
         {
             IsPath = true, Importance = ConfigImportance.High, Group = Group
         },
-        new(KeyJson, ConfigType.Password, "The key itself, in place of its file.") { Importance = ConfigImportance.High, Group = Group },
-        new(Url, ConfigType.String, "Another server than Google's, such as an emulator.") { Group = Group, FindProblem = FindUrlProblem },
+        new(KeyJson, ConfigType.Password, "The key itself, in place of its file.")
+        {
+            Importance = ConfigImportance.High,
+            Group = Group,
+        },
+        new(Url, ConfigType.String, "Another server than Google's, such as an emulator.")
+        {
+            Group = Group,
+            FindProblem = FindUrlProblem,
+        },
     ];
 
     protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config)
@@ -53,7 +62,8 @@ internal sealed class GcsKind() : StoreKind("gcs")
 
         if (config.Settings.GetValueOrDefault(Provider) is { Length: > 0 })
         {
-            yield return new ConfigProblem(KeyPath, $"There are no classes for {Provider} here. Set {KeyPath} or {KeyJson}.");
+            yield return new ConfigProblem(
+                KeyPath, $"There are no classes for {Provider} here. Set {KeyPath} or {KeyJson}.");
         }
     }
 }

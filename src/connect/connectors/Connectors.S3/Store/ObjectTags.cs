@@ -20,7 +20,8 @@ internal sealed partial class ObjectTags
     }
 
     /// <returns>Null where no tags are wanted.</returns>
-    public static ObjectTags? From(ConfigValues config, ILogger log) => config.GetBoolean(StoreConfig.Tagging) ? new ObjectTags(config, log) : null;
+    public static ObjectTags? From(ConfigValues config, ILogger log) =>
+        config.GetBoolean(StoreConfig.Tagging) ? new ObjectTags(config, log) : null;
 
     public async Task AddAsync(ObjectStore store, string key, OpenObject content, CancellationToken cancellation)
     {

@@ -3,7 +3,9 @@ using Milena.ObjectStorage;
 namespace Milena.Connectors.S3;
 
 /// <summary>S3, and the stores that speak its protocol.</summary>
-/// <param name="reads">Whether the connector is the source, which needs other rights and has no settings for writing.</param>
+/// <param name="reads">
+/// Whether the connector is the source, which needs other rights and has no settings for writing.
+/// </param>
 internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
 {
     public override string Package => "io.confluent.connect.s3";
@@ -11,7 +13,13 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
     public override string BucketName => StoreConfig.Bucket;
 
     public override IReadOnlyList<string> WithoutEffect =>
-        ["s3.elastic.buffer.enable", "s3.elastic.buffer.init.capacity", "s3.http.send.expect.continue", "s3.retry.backoff.ms", "s3.send.digest"];
+        [
+            "s3.elastic.buffer.enable",
+            "s3.elastic.buffer.init.capacity",
+            "s3.http.send.expect.continue",
+            "s3.retry.backoff.ms",
+            "s3.send.digest",
+        ];
 
     public override IEnumerable<ConfigKey> SinkKeys() => StoreConfig.SinkKeys();
 
@@ -26,7 +34,8 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
             Accelerates = config.GetBoolean(StoreConfig.Accelerates),
             KeyId = FindNonEmpty(config, StoreConfig.KeyId),
             Secret = FindNonEmpty(config, StoreConfig.Secret),
-            IsAnonymous = SinkConfig.GetSimpleClassName(config.GetString(StoreConfig.Provider)) == "AnonymousCredentialsProvider",
+            IsAnonymous = SinkConfig.GetSimpleClassName(config.GetString(StoreConfig.Provider))
+                == "AnonymousCredentialsProvider",
             Acl = FindSinkSetting(config, StoreConfig.Acl),
             Encryption = FindSinkSetting(config, StoreConfig.Encryption),
             KmsKey = FindSinkSetting(config, StoreConfig.KmsKey),
@@ -50,12 +59,14 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
         if (config.GetBoolean(StoreConfig.Accelerates) && ConfigCheck.IsGiven(config, StoreConfig.PathStyle)
             && config.GetBoolean(StoreConfig.PathStyle))
         {
-            yield return new ConfigProblem(StoreConfig.PathStyle, $"{StoreConfig.Accelerates}=true needs {StoreConfig.PathStyle}=false.");
+            yield return new ConfigProblem(
+                StoreConfig.PathStyle, $"{StoreConfig.Accelerates}=true needs {StoreConfig.PathStyle}=false.");
         }
 
         if (HasIncompleteAccessKey(config))
         {
-            yield return new ConfigProblem(StoreConfig.KeyId, $"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
+            yield return new ConfigProblem(
+                StoreConfig.KeyId, $"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
         }
     }
 

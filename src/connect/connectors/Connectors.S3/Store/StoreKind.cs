@@ -4,7 +4,10 @@ using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>What differs between the connectors of S3, Azure and Google: the names of settings, and the bucket that they describe.</summary>
+/// <summary>
+/// What differs between the connectors of S3, Azure and Google: the names of settings, and the bucket that they
+/// describe.
+/// </summary>
 /// <param name="prefix">What the store's own settings begin with, without the dot.</param>
 internal abstract class StoreKind(string prefix)
 {
@@ -65,7 +68,11 @@ internal abstract class StoreKind(string prefix)
                 Importance = ConfigImportance.Low, Group = group, FindProblem = FindUrlProblem
             },
             new(ProxyUser, ConfigType.String, "The proxy's user.") { Importance = ConfigImportance.Low, Group = group },
-            new(ProxyPassword, ConfigType.Password, "The proxy's password.") { Importance = ConfigImportance.Low, Group = group },
+            new(ProxyPassword, ConfigType.Password, "The proxy's password.")
+            {
+                Importance = ConfigImportance.Low,
+                Group = group,
+            },
         ];
     }
 
@@ -74,11 +81,16 @@ internal abstract class StoreKind(string prefix)
     [
         new(PartSize, ConfigType.Int, "Larger objects are sent in parts of so many bytes.")
         {
-            Default = "26214400", Group = OwnKeys().First().Group, FindProblem = ConfigChecks.AtLeast(ObjectUpload.MinPartBytes)
+            Default = "26214400",
+            Group = OwnKeys().First().Group,
+            FindProblem = ConfigChecks.AtLeast(ObjectUpload.MinPartBytes)
         },
     ];
 
-    /// <summary>Checks the store's settings in combination. If neither they nor the others have a problem, asks whether the bucket exists.</summary>
+    /// <summary>
+    /// Checks the store's settings in combination. If neither they nor the others have a problem, asks whether the
+    /// bucket exists.
+    /// </summary>
     public async ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, IEnumerable<ConfigProblem> others, CancellationToken cancellation)
     {
@@ -115,7 +127,8 @@ internal abstract class StoreKind(string prefix)
     /// <exception cref="ConfigException">Settings contradict each other.</exception>
     public abstract Bucket Open(ConfigValues config);
 
-    protected static string? FindNonEmpty(ConfigValues config, string name) => config.Find(name) is { Length: > 0 } value ? value : null;
+    protected static string? FindNonEmpty(ConfigValues config, string name) =>
+        config.Find(name) is { Length: > 0 } value ? value : null;
 
     protected abstract IEnumerable<ConfigKey> OwnKeys();
 

@@ -5,8 +5,11 @@ namespace Milena.Connectors.Salesforce;
 /// <param name="ReplayId">Opaque: it is sent back as it came.</param>
 internal readonly record struct ChannelEvent(JsonElement Data, JsonElement ReplayId);
 
-/// <summary>Subscribes to one channel with CometD long polling, and continues after the last event after each interruption.</summary>
-internal sealed class EventChannel(SalesforceClient client, string channel, JsonElement start, Func<JsonElement> startAgain)
+/// <summary>
+/// Subscribes to one channel with CometD long polling, and continues after the last event after each interruption.
+/// </summary>
+internal sealed class EventChannel(
+    SalesforceClient client, string channel, JsonElement start, Func<JsonElement> startAgain)
 {
     /// <summary>Salesforce serves a poll without events after 110 s.</summary>
     private static readonly TimeSpan MaxPoll = TimeSpan.FromSeconds(130);
@@ -35,7 +38,9 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
             }
 
             var response = await SendAsync(
-                new() { ["channel"] = "/meta/connect", ["clientId"] = _clientId, ["connectionType"] = "long-polling" }, MaxPoll, cancellation);
+                new() { ["channel"] = "/meta/connect", ["clientId"] = _clientId, ["connectionType"] = "long-polling" },
+                MaxPoll,
+                cancellation);
             if (FindReply(response, "/meta/connect") is { } reply && !IsSuccessful(reply))
             {
                 DisconnectAndThrow(reply);
@@ -98,7 +103,8 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
             ["ext"] = new Dictionary<string, object> { ["replay"] = true }
         };
         var response = await SendAsync(request, timeout: null, cancellation);
-        var reply = FindReply(response, "/meta/handshake") ?? throw new RetriableException("Salesforce responds to a handshake with nothing.");
+        var reply = FindReply(response, "/meta/handshake")
+            ?? throw new RetriableException("Salesforce responds to a handshake with nothing.");
         if (!IsSuccessful(reply))
         {
             DisconnectAndThrow(reply);
@@ -120,14 +126,16 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
                 ["ext"] = new Dictionary<string, object> { ["replay"] = replayIds }
             };
             var response = await SendAsync(request, timeout: null, cancellation);
-            var reply = FindReply(response, "/meta/subscribe") ?? throw new RetriableException("Salesforce responds to a subscription with nothing.");
+            var reply = FindReply(response, "/meta/subscribe")
+                ?? throw new RetriableException("Salesforce responds to a subscription with nothing.");
             if (IsSuccessful(reply))
             {
                 return TakeEvents(response);
             }
 
             var error = GetErrorText(reply);
-            if (error.Contains("replayId", StringComparison.OrdinalIgnoreCase) && _replayId.ToString() is not ("-1" or "-2"))
+            if (error.Contains("replayId", StringComparison.OrdinalIgnoreCase)
+                && _replayId.ToString() is not ("-1" or "-2"))
             {
                 _replayId = startAgain();
                 continue;
@@ -177,14 +185,19 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         return events;
     }
 
-    private async Task<JsonElement> SendAsync(Dictionary<string, object?> message, TimeSpan? timeout, CancellationToken cancellation)
+    private async Task<JsonElement> SendAsync(
+        Dictionary<string, object?> message, TimeSpan? timeout, CancellationToken cancellation)
     {
         _messageId++;
         message["id"] = _messageId.ToString(System.Globalization.CultureInfo.InvariantCulture);
         try
         {
             using var response = await client.SendAsync(
-                HttpMethod.Post, $"/cometd/{await client.VersionAsync(cancellation)}", new[] { message }, cancellation, timeout);
+                HttpMethod.Post,
+                $"/cometd/{await client.VersionAsync(cancellation)}",
+                new[] { message },
+                cancellation,
+                timeout);
             return response.RootElement.Clone();
         }
         catch (SalesforceException e) when (e.Status is 400 or 403)

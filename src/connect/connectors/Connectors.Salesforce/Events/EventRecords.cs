@@ -2,18 +2,27 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Converts events to records: their fields as data without a schema, plus the object type and the event type.</summary>
+/// <summary>
+/// Converts events to records: their fields as data without a schema, plus the object type and the event type.
+/// </summary>
 /// <param name="name">The object type of events without a header.</param>
 /// <param name="entities">The types whose changes are wanted; empty for all.</param>
 internal sealed class EventRecords(
-    ConfigValues config, string name, IReadOnlyDictionary<string, object?> partition, IReadOnlyCollection<string> entities)
+    ConfigValues config,
+    string name,
+    IReadOnlyDictionary<string, object?> partition,
+    IReadOnlyCollection<string> entities)
 {
     public const string ReplayName = "replayId";
 
     public const string Header = "ChangeEventHeader";
 
-    /// <returns>One record for each changed Salesforce record, because equal changes of several records come as one event.</returns>
-    /// <param name="before">The offset after the previous event. Only the last record of this event carries the new offset.</param>
+    /// <returns>
+    /// One record for each changed Salesforce record, because equal changes of several records come as one event.
+    /// </returns>
+    /// <param name="before">
+    /// The offset after the previous event. Only the last record of this event carries the new offset.
+    /// </param>
     public IReadOnlyList<SourceRecord> Read(ChannelEvent channelEvent, IReadOnlyDictionary<string, object?> before)
     {
         var offset = ToOffset(channelEvent.ReplayId);
@@ -38,7 +47,11 @@ internal sealed class EventRecords(
             return [];
         }
 
-        var ids = header.GetProperty("recordIds").EnumerateArray().Select(id => id.GetString()).DefaultIfEmpty().ToList();
+        var ids = header.GetProperty("recordIds")
+            .EnumerateArray()
+            .Select(id => id.GetString())
+            .DefaultIfEmpty()
+            .ToList();
         DateTimeOffset? committed = null;
         if (header.TryGetProperty("commitTimestamp", out var timestamp) && timestamp.TryGetInt64(out var milliseconds))
         {
@@ -85,7 +98,12 @@ internal sealed class EventRecords(
     }
 
     private SourceRecord CreateRecord(
-        JsonElement payload, string objectType, string eventType, string? id, DateTimeOffset? time, IReadOnlyDictionary<string, object?> offset)
+        JsonElement payload,
+        string objectType,
+        string eventType,
+        string? id,
+        DateTimeOffset? time,
+        IReadOnlyDictionary<string, object?> offset)
     {
         var value = (Dictionary<object, object?>)ReadJson(payload)!;
         value[ObjectType.ObjectTypeField] = objectType;
@@ -102,7 +120,8 @@ internal sealed class EventRecords(
 
     private static object? ReadJson(JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => json.EnumerateObject().ToDictionary(member => (object)member.Name, member => ReadJson(member.Value)),
+        JsonValueKind.Object =>
+            json.EnumerateObject().ToDictionary(member => (object)member.Name, member => ReadJson(member.Value)),
         JsonValueKind.Array => json.EnumerateArray().Select(ReadJson).ToList(),
         JsonValueKind.Number => json.TryGetInt64(out var number) ? number : json.GetDouble(),
         JsonValueKind.True => true,

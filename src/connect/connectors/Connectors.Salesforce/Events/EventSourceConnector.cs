@@ -11,22 +11,30 @@ public abstract class EventSourceConnector : SourceConnector
     {
     }
 
-    public sealed override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
-        new([.. SalesforceKeys.FindProblems(config), .. ConfigChecks.ProblemsOf(EventKeys.Channel, () => FindChannel(config))]);
+    public sealed override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
+        new(
+        [
+            .. SalesforceKeys.FindProblems(config),
+            .. ConfigChecks.ProblemsOf(EventKeys.Channel, () => FindChannel(config)),
+        ]);
 
-    public sealed override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
+    public sealed override Task StartAsync(
+        IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
         return Task.CompletedTask;
     }
 
     /// <summary>One task: a channel's events come in their order.</summary>
-    public sealed override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public sealed override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([_settings]);
 
     public sealed override SourceTask CreateTask() => new SalesforceEventSourceTask(FindChannel);
 
-    public sealed override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public sealed override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         var lacksReplayId = offset is { Count: > 0 } && !offset.ContainsKey(EventRecords.ReplayName);
         if (!partition.ContainsKey("channel") || lacksReplayId)
@@ -40,7 +48,9 @@ public abstract class EventSourceConnector : SourceConnector
     private protected abstract (string Path, string Name) FindChannel(ConfigValues config);
 }
 
-/// <summary>Brings the changes of Salesforce records into topics, soon after they happen (Change Data Capture).</summary>
+/// <summary>
+/// Brings the changes of Salesforce records into topics, soon after they happen (Change Data Capture).
+/// </summary>
 [Plugin("io.confluent.salesforce.SalesforceCdcSourceConnector")]
 public sealed class SalesforceCdcSourceConnector : EventSourceConnector
 {
@@ -78,7 +88,8 @@ public sealed class SalesforcePlatformEventSourceConnector : EventSourceConnecto
         new(EventKeys.PlatformEvent, ConfigType.String, "The event: Login__e.")
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = "Events",
-            FindProblem = value => ((string)value).EndsWith("__e", StringComparison.Ordinal) ? null : "It must end in __e"
+            FindProblem = value =>
+                ((string)value).EndsWith("__e", StringComparison.Ordinal) ? null : "It must end in __e"
         },
     ];
 
@@ -99,7 +110,10 @@ public sealed class SalesforcePushTopicSourceConnector : EventSourceConnector
         },
         new(SalesforceKeys.Object, ConfigType.String, "The type of its records: Lead.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, Group = "Events", FindProblem = QueryKeys.FindNameProblem
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            Group = "Events",
+            FindProblem = QueryKeys.FindNameProblem
         },
     ];
 

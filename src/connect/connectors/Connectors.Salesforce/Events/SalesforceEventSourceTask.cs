@@ -10,7 +10,10 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
     private const int ReplayNewEvents = -1;
     private const int ReplayAllEvents = -2;
 
-    /// <summary>The longest wait within one poll. Salesforce's long poll takes minutes, and continues in the background meanwhile.</summary>
+    /// <summary>
+    /// The longest wait within one poll. Salesforce's long poll takes minutes, and continues in the background
+    /// meanwhile.
+    /// </summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -22,14 +25,18 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
     private Task<IReadOnlyList<ChannelEvent>>? _reading;
     private bool _isFailing;
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var (path, name) = findChannel(config);
         var partition = new Dictionary<string, object?> { ["channel"] = path };
         _context = context;
         _client = new SalesforceClient(config);
-        var stored = (await context.FindOffsetAsync(partition, cancellation))?.GetValueOrDefault(EventRecords.ReplayName);
-        var start = stored is null ? GetSpecialReplayId(config.GetString(EventKeys.Start)) : JsonSerializer.SerializeToElement(stored);
+        var stored =
+            (await context.FindOffsetAsync(partition, cancellation))?.GetValueOrDefault(EventRecords.ReplayName);
+        var start = stored is null
+            ? GetSpecialReplayId(config.GetString(EventKeys.Start))
+            : JsonSerializer.SerializeToElement(stored);
         _offset = EventRecords.ToOffset(start);
         _channel = new EventChannel(_client, path, start, () => HandleExpiredReplayId(config));
         var entityList = config.Settings.GetValueOrDefault(EventKeys.Entities) ?? "";

@@ -20,8 +20,15 @@ internal static class QueryKeys
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = "Records", FindProblem = FindNameProblem
         },
-        new(Fields, ConfigType.List, "The fields. Left out, all that the user may see.") { Default = "", Group = "Records" },
-        new(Condition, ConfigType.String, "A condition for the records, in SOQL: Status = 'Open'.") { Group = "Records" },
+        new(Fields, ConfigType.List, "The fields. Left out, all that the user may see.")
+        {
+            Default = "",
+            Group = "Records",
+        },
+        new(Condition, ConfigType.String, "A condition for the records, in SOQL: Status = 'Open'.")
+        {
+            Group = "Records",
+        },
         new(Deleted, ConfigType.Boolean, "Whether deleted records come as well, with the event type deleted.")
         {
             Default = "true", Group = "Records"
@@ -29,7 +36,9 @@ internal static class QueryKeys
         new(Since, ConfigType.String, "Changes since that day are read at first: 2026-01-31. Left out, all records.")
         {
             Group = "Records", Importance = ConfigImportance.High,
-            FindProblem = value => DateOnly.TryParseExact((string)value, "yyyy-MM-dd", out _) ? null : "It must be a day such as 2026-01-31",
+            FindProblem = value => DateOnly.TryParseExact((string)value, "yyyy-MM-dd", out _)
+                ? null
+                : "It must be a day such as 2026-01-31",
         },
         new(Delay, ConfigType.Long, "How old a change must be before it is read, so that transactions that began earlier have ended.")
         {
@@ -37,7 +46,10 @@ internal static class QueryKeys
         },
         new(PollIntervalMs, ConfigType.Long, "How often new records are asked for.")
         {
-            Default = "10000", Group = "Records", Importance = ConfigImportance.High, FindProblem = ConfigChecks.AtLeast(0)
+            Default = "10000",
+            Group = "Records",
+            Importance = ConfigImportance.High,
+            FindProblem = ConfigChecks.AtLeast(0)
         },
     ];
 

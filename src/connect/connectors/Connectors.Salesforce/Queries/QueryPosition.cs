@@ -32,9 +32,11 @@ internal sealed record QueryPosition(DateTimeOffset Time, string? Id)
         return new QueryPosition(time, id);
     }
 
-    public static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString(Format, CultureInfo.InvariantCulture);
+    public static string FormatTime(DateTimeOffset time) =>
+        time.UtcDateTime.ToString(Format, CultureInfo.InvariantCulture);
 
-    public IReadOnlyDictionary<string, object?> ToOffset() => new Dictionary<string, object?> { [TimeName] = FormatTime(Time), [IdName] = Id };
+    public IReadOnlyDictionary<string, object?> ToOffset() =>
+        new Dictionary<string, object?> { [TimeName] = FormatTime(Time), [IdName] = Id };
 
     /// <summary>The SOQL condition for the records after this one.</summary>
     public string ToCondition()

@@ -53,13 +53,19 @@ internal sealed class RecordReader
         return $"{resource}/?q={Uri.EscapeDataString(query)}";
     }
 
-    /// <param name="known">The time up to which records were read before. A record that was created later is new.</param>
+    /// <param name="known">
+    /// The time up to which records were read before. A record that was created later is new.
+    /// </param>
     public SourceRecord Read(JsonElement json, DateTimeOffset? known)
     {
         var id = json.GetProperty("Id").GetString()!;
         var time = ObjectType.ReadTime(json.GetProperty(ModifiedField).GetString()!);
         var eventType = GetEventType(json, known);
-        var value = new Struct(_schema) { [ObjectType.ObjectTypeField] = _type.Name, [ObjectType.EventTypeField] = eventType };
+        var value = new Struct(_schema)
+        {
+            [ObjectType.ObjectTypeField] = _type.Name,
+            [ObjectType.EventTypeField] = eventType,
+        };
         foreach (var field in _fields)
         {
             value[field.Name] = json.TryGetProperty(field.Name, out var member) ? ObjectType.Read(field, member) : null;
@@ -81,7 +87,8 @@ internal sealed class RecordReader
         return [.. names.Prepend("Id").Distinct(StringComparer.OrdinalIgnoreCase).Select(GetField)];
 
         ObjectField GetField(string name) => type.Find(name)
-            ?? throw new ConnectException($"{type.Name} has no field '{name}' ({QueryKeys.Fields}), or the user may not see it.");
+            ?? throw new ConnectException(
+                $"{type.Name} has no field '{name}' ({QueryKeys.Fields}), or the user may not see it.");
     }
 
     private static string GetEventType(JsonElement json, DateTimeOffset? readUntil)

@@ -8,7 +8,8 @@ public sealed class SalesforceQuerySourceConnector : SourceConnector
 
     public override ConfigDefinition Config { get; } = QueryKeys.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) =>
         new(SalesforceKeys.FindProblems(config));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -18,12 +19,14 @@ public sealed class SalesforceQuerySourceConnector : SourceConnector
     }
 
     /// <summary>One task: the changes are read in their order.</summary>
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([_settings]);
 
     public override SourceTask CreateTask() => new SalesforceQuerySourceTask();
 
-    public override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    public override void CheckOffset(
+        IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
         if (!partition.ContainsKey("sobject"))
         {

@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Asks for the records that have changed, in the order of their changes. Each call reads one page of a response.</summary>
+/// <summary>
+/// Asks for the records that have changed, in the order of their changes. Each call reads one page of a response.
+/// </summary>
 internal sealed class SalesforceQuerySourceTask : SourceTask
 {
     private const long MaxWaitMs = 5000;
@@ -25,7 +27,8 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
     public static IReadOnlyDictionary<string, object?> CreateSourcePartition(ConfigValues config) =>
         new Dictionary<string, object?> { ["sobject"] = config.GetString(SalesforceKeys.Object) };
 
-    public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
+    public override async Task StartAsync(
+        ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         _context = context;
         _config = config;
@@ -103,7 +106,10 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
         using (response)
         {
-            var records = response.RootElement.GetProperty("records").EnumerateArray().Select(record => _reader.Read(record, _readUntil)).ToList();
+            var records = response.RootElement.GetProperty("records")
+                .EnumerateArray()
+                .Select(record => _reader.Read(record, _readUntil))
+                .ToList();
             if (records.Count > 0)
             {
                 _position = QueryPosition.From(records[^1].SourceOffset);
@@ -132,7 +138,8 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
                 $"{_config.GetString(SalesforceKeys.Object)} has more fields than fit into a query. Name those that you need: {QueryKeys.Fields}.",
                 e);
         }
-        catch (SalesforceException e) when (e.Code == "INVALID_FIELD" && _config.GetList(QueryKeys.Fields).All(text => text.Length == 0))
+        catch (SalesforceException e)
+            when (e.Code == "INVALID_FIELD" && _config.GetList(QueryKeys.Fields).All(text => text.Length == 0))
         {
             // A field has been removed since the description was read.
             _reader = null;

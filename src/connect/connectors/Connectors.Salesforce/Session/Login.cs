@@ -39,7 +39,8 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         if (usesPassword)
         {
             form.Add(new("username", config.GetString(SalesforceKeys.User)));
-            form.Add(new("password", config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken)));
+            form.Add(
+                new("password", config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken)));
         }
 
         return new Login(address, _ => form);
@@ -56,7 +57,9 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         return hasUser ? SalesforceKeys.PasswordGrant : SalesforceKeys.ClientGrant;
     }
 
-    /// <summary>The audience of an assertion. It is Salesforce's login server, even if the instance is a customer's domain.</summary>
+    /// <summary>
+    /// The audience of an assertion. It is Salesforce's login server, even if the instance is a customer's domain.
+    /// </summary>
     private static string GetDefaultAudience(Uri instance)
     {
         if (!instance.Host.EndsWith(".salesforce.com", StringComparison.OrdinalIgnoreCase))
@@ -80,8 +83,13 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
             ["exp"] = (now + AssertionLifetime).ToUnixTimeSeconds()
         };
         var signed = $"{EncodeBase64Url("""{"alg":"RS256"}"""u8)}.{EncodeBase64Url(JsonSerializer.SerializeToUtf8Bytes(claims))}";
-        var signature = key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        return [new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"), new("assertion", $"{signed}.{EncodeBase64Url(signature)}")];
+        var signature = key.SignData(
+            Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        return
+        [
+            new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"),
+            new("assertion", $"{signed}.{EncodeBase64Url(signature)}"),
+        ];
     }
 
     private static string EncodeBase64Url(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);
@@ -108,9 +116,11 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
             }
 
             using var certificate = X509CertificateLoader.LoadPkcs12(bytes, secret);
-            return certificate.GetRSAPrivateKey() ?? throw new ConfigException($"{path} has no private key for RSA ({SalesforceKeys.KeyStore}).");
+            return certificate.GetRSAPrivateKey()
+                ?? throw new ConfigException($"{path} has no private key for RSA ({SalesforceKeys.KeyStore}).");
         }
-        catch (Exception e) when (e is CryptographicException or ArgumentException or IOException or UnauthorizedAccessException)
+        catch (Exception e)
+            when (e is CryptographicException or ArgumentException or IOException or UnauthorizedAccessException)
         {
             throw new ConfigException(
                 $"The key in {path} cannot be read ({SalesforceKeys.KeyStore}): {e.Message} It must be PKCS #12 or PEM. "

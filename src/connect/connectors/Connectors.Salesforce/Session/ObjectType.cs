@@ -29,11 +29,13 @@ internal sealed class ObjectType
     public IReadOnlyCollection<ObjectField> Fields => _fields.Values;
 
     /// <exception cref="ConnectException">There is no such type, or the user may not see it.</exception>
-    public static async Task<ObjectType> DescribeAsync(SalesforceClient client, string name, CancellationToken cancellation)
+    public static async Task<ObjectType> DescribeAsync(
+        SalesforceClient client, string name, CancellationToken cancellation)
     {
         try
         {
-            using var json = await client.CallAsync(HttpMethod.Get, $"sobjects/{Uri.EscapeDataString(name)}/describe", null, cancellation);
+            using var json = await client.CallAsync(
+                HttpMethod.Get, $"sobjects/{Uri.EscapeDataString(name)}/describe", null, cancellation);
             return new ObjectType(
                 json.RootElement.GetProperty("name").GetString()!,
                 json.RootElement.GetProperty("fields").EnumerateArray().Select(ParseField));
@@ -50,7 +52,8 @@ internal sealed class ObjectType
     public Schema ToSchema(IEnumerable<ObjectField> fields) => Schema.OfStruct(
         $"io.confluent.salesforce.{Name}",
         [
-            .. fields.Select(field => new Field(field.Name, GetFieldSchema(field).Optional())), new Field(ObjectTypeField, Schema.String.Optional()),
+            .. fields.Select(field => new Field(field.Name, GetFieldSchema(field).Optional())),
+            new Field(ObjectTypeField, Schema.String.Optional()),
             new Field(EventTypeField, Schema.String.Optional())
         ]);
 
@@ -81,8 +84,15 @@ internal sealed class ObjectType
     /// <exception cref="FormatException">It is no time.</exception>
     public static DateTimeOffset ReadTime(string text) =>
         DateTimeOffset.ParseExact(
-            text, ["yyyy-MM-dd'T'HH:mm:ss.fffzzz", "yyyy-MM-dd'T'HH:mm:sszzz", "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", "yyyy-MM-dd'T'HH:mm:ss'Z'"],
-            CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+            text,
+            [
+                "yyyy-MM-dd'T'HH:mm:ss.fffzzz",
+                "yyyy-MM-dd'T'HH:mm:sszzz",
+                "yyyy-MM-dd'T'HH:mm:ss.fff'Z'",
+                "yyyy-MM-dd'T'HH:mm:ss'Z'",
+            ],
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal);
 
     private static ObjectField ParseField(JsonElement description) => new(
         description.GetProperty("name").GetString()!,

@@ -26,7 +26,9 @@ internal sealed class SalesforceClient : IDisposable
         _login = Login.From(config);
         _timeout = config.GetMs(SalesforceKeys.Timeout);
         _wantedVersion = config.GetString(SalesforceKeys.Version);
-        var proxy = config.Find(SalesforceKeys.Proxy) is { Length: > 0 } address ? new WebProxy($"http://{address}") : null;
+        var proxy = config.Find(SalesforceKeys.Proxy) is { Length: > 0 } address
+            ? new WebProxy($"http://{address}")
+            : null;
         var handlerOptions = new HttpHandlerOptions
         {
             Decompression = DecompressionMethods.All,
@@ -56,7 +58,9 @@ internal sealed class SalesforceClient : IDisposable
         if (_version is null)
         {
             using var versions = await SendAsync(HttpMethod.Get, "/services/data/", null, cancellation);
-            _version = versions.RootElement.EnumerateArray().Select(element => element.GetProperty("version").GetString()!).MaxBy(Version.Parse);
+            _version = versions.RootElement.EnumerateArray()
+                .Select(element => element.GetProperty("version").GetString()!)
+                .MaxBy(Version.Parse);
         }
 
         return _version!;
@@ -64,14 +68,16 @@ internal sealed class SalesforceClient : IDisposable
 
     /// <param name="path">Below the version of the API: <c>sobjects/Lead/describe</c>.</param>
     /// <inheritdoc cref="SendAsync"/>
-    public async Task<JsonDocument> CallAsync(HttpMethod method, string path, object? body, CancellationToken cancellation) =>
+    public async Task<JsonDocument> CallAsync(
+        HttpMethod method, string path, object? body, CancellationToken cancellation) =>
         await SendAsync(method, $"/services/data/v{await VersionAsync(cancellation)}/{path}", body, cancellation);
 
     /// <param name="path">The path from the server's root.</param>
     /// <param name="timeout">Null for the usual one.</param>
     /// <exception cref="RetriableException">Salesforce is unavailable or busy.</exception>
     /// <exception cref="SalesforceException">It refuses the request.</exception>
-    public async Task<JsonDocument> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancellation, TimeSpan? timeout = null)
+    public async Task<JsonDocument> SendAsync(
+        HttpMethod method, string path, object? body, CancellationToken cancellation, TimeSpan? timeout = null)
     {
         var isNewSession = false;
         while (true)
@@ -126,14 +132,17 @@ internal sealed class SalesforceClient : IDisposable
         {
             throw e.IsTransient ? e.ToRetriable("No login: ") : new ConnectException($"No login: {e.Message}", e);
         }
-        catch (Exception e) when (e is KeyNotFoundException or InvalidOperationException or UriFormatException or ArgumentNullException)
+        catch (Exception e)
+            when (e is KeyNotFoundException or InvalidOperationException or UriFormatException or ArgumentNullException)
         {
             throw new ConnectException(
-                $"{_login.Address.Authority} responds to a login with no session. {SalesforceKeys.Instance} must be an address of Salesforce.", e);
+                $"{_login.Address.Authority} responds to a login with no session. {SalesforceKeys.Instance} must be an address of Salesforce.",
+                e);
         }
     }
 
-    private async Task<JsonDocument> SendAndParseAsync(HttpRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<JsonDocument> SendAndParseAsync(
+        HttpRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
     {
         var host = request.RequestUri!.Authority;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -156,7 +165,8 @@ internal sealed class SalesforceClient : IDisposable
         }
         catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.ConfigurationLimitExceeded)
         {
-            throw new ConnectException($"The response of {host} is larger than {MaxResponseBytes >> 20} MiB. Ask for fewer fields.", e);
+            throw new ConnectException(
+                $"The response of {host} is larger than {MaxResponseBytes >> 20} MiB. Ask for fewer fields.", e);
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -165,7 +175,8 @@ internal sealed class SalesforceClient : IDisposable
         catch (JsonException e)
         {
             throw new ConnectException(
-                $"{host} responds with something else than JSON. {SalesforceKeys.Instance} must be an address of Salesforce.", e);
+                $"{host} responds with something else than JSON. {SalesforceKeys.Instance} must be an address of Salesforce.",
+                e);
         }
     }
 }

@@ -4,7 +4,8 @@ namespace Milena.Connectors.Salesforce;
 
 /// <summary>Salesforce refuses a request.</summary>
 /// <param name="code">Such as <c>INVALID_FIELD</c>; empty where there is none.</param>
-internal sealed class SalesforceException(int status, string code, string message, TimeSpan retryAfter = default) : ConnectException(message)
+internal sealed class SalesforceException(int status, string code, string message, TimeSpan retryAfter = default)
+    : ConnectException(message)
 {
     private const int MaxQuotedLength = 200;
 
@@ -19,14 +20,18 @@ internal sealed class SalesforceException(int status, string code, string messag
 
     /// <summary>Whether the values of a record are known to be the cause.</summary>
     public bool IsDataError => code
-        is "REQUIRED_FIELD_MISSING" or "STRING_TOO_LONG" or "NUMBER_OUTSIDE_VALID_RANGE" or "INVALID_EMAIL_ADDRESS" or "INVALID_CURRENCY_ISO"
-        or "INVALID_OR_NULL_FOR_RESTRICTED_PICKLIST" or "INVALID_TYPE_ON_FIELD_IN_RECORD" or "JSON_PARSER_ERROR" or "MISSING_ARGUMENT"
+        is "REQUIRED_FIELD_MISSING" or "STRING_TOO_LONG" or "NUMBER_OUTSIDE_VALID_RANGE" or "INVALID_EMAIL_ADDRESS"
+            or "INVALID_CURRENCY_ISO"
+        or "INVALID_OR_NULL_FOR_RESTRICTED_PICKLIST" or "INVALID_TYPE_ON_FIELD_IN_RECORD" or "JSON_PARSER_ERROR"
+        or "MISSING_ARGUMENT"
         or "FIELD_CUSTOM_VALIDATION_EXCEPTION" or "FIELD_FILTER_VALIDATION_EXCEPTION" or "FIELD_INTEGRITY_EXCEPTION"
-        or "DUPLICATE_VALUE" or "DUPLICATE_EXTERNAL_ID" or "DUPLICATES_DETECTED" or "DUPLICATE_USERNAME" or "CIRCULAR_DEPENDENCY"
+        or "DUPLICATE_VALUE" or "DUPLICATE_EXTERNAL_ID" or "DUPLICATES_DETECTED" or "DUPLICATE_USERNAME"
+        or "CIRCULAR_DEPENDENCY"
         or "MALFORMED_ID" or "INVALID_ID_FIELD" or "INVALID_CROSS_REFERENCE_KEY" or "INACTIVE_OWNER_OR_USER"
         or "ENTITY_IS_DELETED" or "CANNOT_UPDATE_CONVERTED_LEAD" or "DELETE_FAILED";
 
-    public RetriableException ToRetriable(string prefix = "") => new($"{prefix}{Message}", this) { RetryAfter = retryAfter };
+    public RetriableException ToRetriable(string prefix = "") =>
+        new($"{prefix}{Message}", this) { RetryAfter = retryAfter };
 
     /// <param name="body">A list of errors, an error of OAuth, or anything else.</param>
     public static SalesforceException From(HttpResponseMessage response, string body)

@@ -41,10 +41,16 @@ internal static class SalesforceKeys
             Grant, ConfigType.String,
             "How to log in. Left out, it is JWT_BEARER with a key store, CLIENT_CREDENTIALS without a user, and PASSWORD otherwise.")
         {
-            Importance = ConfigImportance.High, Group = "Connection", AllowedValues = [PasswordGrant, ClientGrant, JwtGrant],
+            Importance = ConfigImportance.High,
+            Group = "Connection",
+            AllowedValues = [PasswordGrant, ClientGrant, JwtGrant],
         },
         new(User, ConfigType.String, "The user.") { Importance = ConfigImportance.High, Group = "Connection" },
-        new(Secret, ConfigType.Password, "The user's password.") { Importance = ConfigImportance.High, Group = "Connection" },
+        new(Secret, ConfigType.Password, "The user's password.")
+        {
+            Importance = ConfigImportance.High,
+            Group = "Connection",
+        },
         new(SecurityToken, ConfigType.Password, "The user's security token, which Salesforce wants behind the password from unknown networks.")
         {
             Importance = ConfigImportance.High, Group = "Connection"
@@ -57,7 +63,11 @@ internal static class SalesforceKeys
         {
             Importance = ConfigImportance.High, Group = "Connection"
         },
-        new(KeyStore, ConfigType.String, "A file with the private key for JWT_BEARER, in PKCS #12 or PEM.") { IsPath = true, Group = "Connection" },
+        new(KeyStore, ConfigType.String, "A file with the private key for JWT_BEARER, in PKCS #12 or PEM.")
+        {
+            IsPath = true,
+            Group = "Connection",
+        },
         new(KeyStoreSecret, ConfigType.Password, "The password of that file.") { Group = "Connection" },
         new(Audience, ConfigType.String, "The audience of JWT_BEARER. Left out, it follows from salesforce.instance.")
         {
@@ -68,10 +78,17 @@ internal static class SalesforceKeys
             Default = "latest", Group = "Connection", Importance = ConfigImportance.Low,
             FindProblem = FindVersionProblem,
         },
-        new(Proxy, ConfigType.String, "The proxy: host:port.") { Group = "Connection", Importance = ConfigImportance.Low },
+        new(Proxy, ConfigType.String, "The proxy: host:port.")
+        {
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+        },
         new(Timeout, ConfigType.Long, "The longest wait for a response.")
         {
-            Default = "30000", Group = "Connection", Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "30000",
+            Group = "Connection",
+            Importance = ConfigImportance.Low,
+            FindProblem = ConfigChecks.AtLeast(1)
         },
     ];
 
@@ -81,7 +98,11 @@ internal static class SalesforceKeys
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = "Topic"
         },
-        new(LowerCase, ConfigType.Boolean, "Whether the topic's name is in lower case.") { Default = "true", Group = "Topic" },
+        new(LowerCase, ConfigType.Boolean, "Whether the topic's name is in lower case.")
+        {
+            Default = "true",
+            Group = "Topic",
+        },
     ];
 
     public static string GetTopicName(ConfigValues config, string objectType, string eventType)
@@ -92,7 +113,8 @@ internal static class SalesforceKeys
     }
 
     /// <summary>Finds problems that involve several settings.</summary>
-    public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config) => ConfigChecks.ProblemsOf(Grant, () => Login.From(config));
+    public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config) =>
+        ConfigChecks.ProblemsOf(Grant, () => Login.From(config));
 
     private static string? FindAddressProblem(object value)
     {

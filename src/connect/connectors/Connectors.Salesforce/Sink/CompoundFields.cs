@@ -1,10 +1,17 @@
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Change events nest the parts of names, addresses and geolocations. Salesforce takes these parts only as fields of their own.</summary>
-/// <param name="ignored">Names of fields that are not written. That of a part may also be as in an event: <c>MailingAddress.City</c>.</param>
+/// <summary>
+/// Change events nest the parts of names, addresses and geolocations. Salesforce takes these parts only as fields of
+/// their own.
+/// </summary>
+/// <param name="ignored">
+/// Names of fields that are not written. That of a part may also be as in an event: <c>MailingAddress.City</c>.
+/// </param>
 internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string> ignored)
 {
-    /// <summary>Replaces each compound field with its parts. A part that the record also has by itself keeps that value.</summary>
+    /// <summary>
+    /// Replaces each compound field with its parts. A part that the record also has by itself keeps that value.
+    /// </summary>
     /// <exception cref="DataException">A part has a value, and the type has no field for it.</exception>
     public void Flatten(Dictionary<string, object?> fields)
     {
@@ -18,8 +25,10 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
             }
 
             // A change that clears a whole compound field may name its parts only in the header.
-            var cleared = changed.OfType<string>().Where(path => value is null && path.StartsWith($"{name}.", StringComparison.Ordinal));
-            var parts = FindMembers(value) ?? cleared.Distinct().ToDictionary(path => path[(name.Length + 1)..], _ => (object?)null);
+            var cleared = changed.OfType<string>()
+                .Where(path => value is null && path.StartsWith($"{name}.", StringComparison.Ordinal));
+            var parts = FindMembers(value)
+                ?? cleared.Distinct().ToDictionary(path => path[(name.Length + 1)..], _ => (object?)null);
             foreach (var (part, partValue) in parts.Where(part => !IsIgnored($"{name}.{part.Key}")))
             {
                 var fieldName = GetPartFieldName(name, part);
@@ -47,7 +56,9 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
         _ => null,
     };
 
-    /// <summary>The part City is <c>MailingCity</c> in <c>MailingAddress</c>, and <c>Site__City__s</c> in <c>Site__c</c>.</summary>
+    /// <summary>
+    /// The part City is <c>MailingCity</c> in <c>MailingAddress</c>, and <c>Site__City__s</c> in <c>Site__c</c>.
+    /// </summary>
     private static string GetPartFieldName(string compound, string part)
     {
         if (compound.EndsWith("__c", StringComparison.OrdinalIgnoreCase))

@@ -5,9 +5,12 @@ using System.Text.Json;
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>A record as it is written.</summary>
-/// <param name="Id">The id by which Salesforce finds the record: its own, or the external one. Null for new records.</param>
+/// <param name="Id">
+/// The id by which Salesforce finds the record: its own, or the external one. Null for new records.
+/// </param>
 /// <param name="Fields">Without the id.</param>
-internal sealed record SObjectChange(SinkRecord Record, SObjectOperation Operation, string? Id, IReadOnlyDictionary<string, object?> Fields);
+internal sealed record SObjectChange(
+    SinkRecord Record, SObjectOperation Operation, string? Id, IReadOnlyDictionary<string, object?> Fields);
 
 /// <summary>Converts records to changes: chooses the operation, and keeps the fields that may be written.</summary>
 internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType type)
@@ -15,7 +18,13 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     private const string IdName = "Id";
 
     private static readonly PlainJson Json =
-        new() { Times = JsonTimes.Text, Floats = JsonFloats.Shortest, RefusesNonFinite = true, ReplacesLoneSurrogates = true };
+        new()
+        {
+            Times = JsonTimes.Text,
+            Floats = JsonFloats.Shortest,
+            RefusesNonFinite = true,
+            ReplacesLoneSurrogates = true,
+        };
 
     /// <summary>The fields that the Salesforce sources add to a record. They are not written.</summary>
     private static readonly HashSet<string> SourceMetadataFields = new(StringComparer.OrdinalIgnoreCase)
@@ -67,10 +76,14 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
 
     private static Dictionary<string, object?> ReadFields(object value) => value switch
     {
-        Struct structValue => structValue.Schema.Fields.Select((field, index) => (field.Name, Value: structValue[index]))
+        Struct structValue => structValue.Schema.Fields.Select(
+            (field, index) => (field.Name, Value: structValue[index]))
             .ToDictionary(field => field.Name, field => field.Value, StringComparer.OrdinalIgnoreCase),
         IReadOnlyDictionary<object, object?> map =>
-            map.ToDictionary(pair => Convert.ToString(pair.Key, CultureInfo.InvariantCulture)!, pair => pair.Value, StringComparer.OrdinalIgnoreCase),
+            map.ToDictionary(
+                pair => Convert.ToString(pair.Key, CultureInfo.InvariantCulture)!,
+                pair => pair.Value,
+                StringComparer.OrdinalIgnoreCase),
         _ => throw new DataException(
             $"The value must have fields, and it is {value.GetType().Name}. Its converter should be one for JSON, Avro or Protobuf."),
     };
@@ -79,11 +92,14 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     {
         null => null,
         byte[] bytes => Encoding.UTF8.GetString(bytes),
-        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> => throw new DataException("An id must be a text or a number."),
+        Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> =>
+            throw new DataException("An id must be a text or a number."),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture),
     };
 
-    /// <summary>Converts each value by itself, so that a bad one rejects its record and not the whole request.</summary>
+    /// <summary>
+    /// Converts each value by itself, so that a bad one rejects its record and not the whole request.
+    /// </summary>
     private static JsonElement ToJson(ObjectField field, object? value) =>
         JsonElement.Parse(Json.ToUtf8(null, ConvertValue(field, value)).Span);
 
@@ -102,7 +118,8 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     /// <param name="number">A count of units since 1970.</param>
     private static DateTime ToDateTime(ObjectField field, object number, long ticksPerUnit)
     {
-        var ticks = DateTime.UnixEpoch.Ticks + ((Int128)Convert.ToInt64(number, CultureInfo.InvariantCulture) * ticksPerUnit);
+        var ticks = DateTime.UnixEpoch.Ticks
+            + ((Int128)Convert.ToInt64(number, CultureInfo.InvariantCulture) * ticksPerUnit);
         if (ticks < 0 || ticks > DateTime.MaxValue.Ticks)
         {
             throw CreateOutOfRangeError(field, number);
@@ -120,7 +137,8 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
         return time.ToString(format, CultureInfo.InvariantCulture);
     }
 
-    private Dictionary<string, object?> SelectWritableFields(Dictionary<string, object?> fields, SObjectOperation operation)
+    private Dictionary<string, object?> SelectWritableFields(
+        Dictionary<string, object?> fields, SObjectOperation operation)
     {
         new CompoundFields(type, settings.Ignored).Flatten(fields);
         var result = new Dictionary<string, object?>();
@@ -128,7 +146,9 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
         {
             var isId = name.Equals(IdName, StringComparison.OrdinalIgnoreCase)
                 || name.Equals(settings.ExternalId, StringComparison.OrdinalIgnoreCase);
-            if (isId || SourceMetadataFields.Contains(name) || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
+            if (isId
+                || SourceMetadataFields.Contains(name)
+                || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
             {
                 continue;
             }
@@ -145,16 +165,21 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
             var isIgnoredReference = settings.IgnoresReferences && field.Type == "reference";
             var isNullInInsert = value is null && operation == SObjectOperation.Insert;
 
-            // Skip read-only fields instead of failing: records from the Salesforce sources contain fields that Salesforce fills itself.
+            // Skip read-only fields instead of failing: records from the Salesforce sources contain fields that
+            // Salesforce fills itself.
             if (isWritable && !isIgnoredReference && !isNullInInsert)
             {
                 result[field.Name] = ToJson(field, value);
             }
         }
 
-        if (settings.ExternalId is { } externalId && operation == SObjectOperation.Insert && fields.GetValueOrDefault(externalId) is { } externalIdValue)
+        if (settings.ExternalId is { } externalId
+            && operation == SObjectOperation.Insert
+            && fields.GetValueOrDefault(externalId) is { } externalIdValue)
         {
-            result[externalId] = type.Find(externalId) is { } field ? ToJson(field, externalIdValue) : FormatId(externalIdValue);
+            result[externalId] = type.Find(externalId) is { } field
+                ? ToJson(field, externalIdValue)
+                : FormatId(externalIdValue);
         }
 
         return result;

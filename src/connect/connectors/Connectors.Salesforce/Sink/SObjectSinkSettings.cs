@@ -12,7 +12,12 @@ internal enum SObjectOperation
 /// <param name="Operation">The operation for all records; null if each record names its own.</param>
 /// <param name="ExternalId">The field by which records are found; null for Salesforce's own id.</param>
 internal sealed record SObjectSinkSettings(
-    string Object, SObjectOperation? Operation, string? ExternalId, IReadOnlyCollection<string> Ignored, bool IgnoresReferences, string OnErrors)
+    string Object,
+    SObjectOperation? Operation,
+    string? ExternalId,
+    IReadOnlyCollection<string> Ignored,
+    bool IgnoresReferences,
+    string OnErrors)
 {
     public const string OperationKey = "salesforce.sink.object.operation";
     public const string OverrideKey = "override.event.type";
@@ -27,13 +32,23 @@ internal sealed record SObjectSinkSettings(
         .. SalesforceKeys.Connection(),
         new(SalesforceKeys.Object, ConfigType.String, "The type of the records: Lead, Invoice__c.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, Group = "Records", FindProblem = QueryKeys.FindNameProblem
+            IsRequired = true,
+            Importance = ConfigImportance.High,
+            Group = "Records",
+            FindProblem = QueryKeys.FindNameProblem
         },
         new(OperationKey, ConfigType.String, "What is done with records that do not say it in the field _EventType.")
         {
-            Default = "insert", Importance = ConfigImportance.High, Group = "Records", AllowedValues = ["insert", "update", "upsert", "delete"]
+            Default = "insert",
+            Importance = ConfigImportance.High,
+            Group = "Records",
+            AllowedValues = ["insert", "update", "upsert", "delete"]
         },
-        new(OverrideKey, ConfigType.Boolean, "Whether that is done with all records, whatever they say.") { Default = "false", Group = "Records" },
+        new(OverrideKey, ConfigType.Boolean, "Whether that is done with all records, whatever they say.")
+        {
+            Default = "false",
+            Group = "Records",
+        },
         new(UsesExternalIdKey, ConfigType.Boolean, "Whether records are found by a field of your own, and not by Salesforce's id.")
         {
             Default = "false", Group = "Records"
@@ -51,7 +66,10 @@ internal sealed record SObjectSinkSettings(
             OnErrorsKey, ConfigType.String,
             "What becomes of records that Salesforce refuses: errors.tolerance decides (fail), or they are logged or passed over.")
         {
-            Default = "fail", Group = "Records", Importance = ConfigImportance.Low, AllowedValues = ["fail", "log", "ignore"]
+            Default = "fail",
+            Group = "Records",
+            Importance = ConfigImportance.Low,
+            AllowedValues = ["fail", "log", "ignore"]
         },
     ];
 

@@ -3,7 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>
-/// Writes records in order, with up to 200 of one operation per request. Records that Salesforce refuses are rejected individually.
+/// Writes records in order, with up to 200 of one operation per request. Records that Salesforce refuses are rejected
+/// individually.
 /// </summary>
 internal sealed partial class SObjectSinkTask() : BatchSinkTask("Salesforce")
 {

@@ -9,7 +9,8 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
     public const int MaxChanges = 200;
 
     /// <returns>The error of each change; null where it has been written.</returns>
-    public async Task<IReadOnlyList<SalesforceException?>> WriteAsync(IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
+    public async Task<IReadOnlyList<SalesforceException?>> WriteAsync(
+        IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
     {
         var operation = changes[0].Operation;
         if (operation == SObjectOperation.Insert)
@@ -68,7 +69,10 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
 
     private Dictionary<string, object?> CreateBody(SObjectChange change, string? idField, string? id)
     {
-        var body = new Dictionary<string, object?> { ["attributes"] = new Dictionary<string, string> { ["type"] = type.Name } };
+        var body = new Dictionary<string, object?>
+        {
+            ["attributes"] = new Dictionary<string, string> { ["type"] = type.Name },
+        };
         if (idField is not null)
         {
             body[idField] = id;
@@ -110,21 +114,27 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
             fields = $" ({string.Join(", ", names.EnumerateArray())})";
         }
 
-        return new SalesforceException(200, code, $"Salesforce refuses the record: {code}: {error.GetProperty("message").GetString()}{fields}");
+        return new SalesforceException(
+            200, code, $"Salesforce refuses the record: {code}: {error.GetProperty("message").GetString()}{fields}");
     }
 
-    /// <summary>Looks up Salesforce's own ids for updates and deletes, because only upserts accept external ids.</summary>
+    /// <summary>
+    /// Looks up Salesforce's own ids for updates and deletes, because only upserts accept external ids.
+    /// </summary>
     private async Task<Dictionary<string, string>> FindIdsAsync(
         string externalId, IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
     {
         var isNumber = type.Find(externalId)?.Type is "double" or "int";
-        var literals = changes.Select(change => isNumber ? NormalizeNumber(change.Id!) : QuoteString(change.Id!)).Distinct();
+        var literals = changes.Select(change => isNumber ? NormalizeNumber(change.Id!) : QuoteString(change.Id!))
+            .Distinct();
         var query = $"SELECT Id,{externalId} FROM {type.Name} WHERE {externalId} IN ({string.Join(',', literals)})";
         var path = $"query/?q={Uri.EscapeDataString(query)}";
         using var response = await client.CallAsync(HttpMethod.Get, path, null, cancellation);
         var byExternalId = response.RootElement.GetProperty("records").EnumerateArray()
             .ToLookup(
-                record => NormalizeJsonId(record.GetProperty(externalId)), record => record.GetProperty("Id").GetString()!, StringComparer.OrdinalIgnoreCase);
+                record => NormalizeJsonId(record.GetProperty(externalId)),
+                record => record.GetProperty("Id").GetString()!,
+                StringComparer.OrdinalIgnoreCase);
         var salesforceIds = new Dictionary<string, string>();
         foreach (var id in changes.Select(change => change.Id!).Distinct())
         {
@@ -146,7 +156,8 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         return $"'{escaped}'";
     }
 
-    private static string NormalizeJsonId(JsonElement value) => value.ValueKind == JsonValueKind.Number ? NormalizeNumber(value.GetRawText()) : value.ToString();
+    private static string NormalizeJsonId(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number ? NormalizeNumber(value.GetRawText()) : value.ToString();
 
     /// <summary>Normalizes a number, so that 1 and 1.0 are equal.</summary>
     private static string NormalizeNumber(string text)

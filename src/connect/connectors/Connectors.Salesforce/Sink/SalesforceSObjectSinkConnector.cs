@@ -10,7 +10,8 @@ public sealed class SalesforceSObjectSinkConnector : SinkConnector
 
     public override ConfigDefinition Config { get; } = SObjectSinkSettings.Definition();
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new(
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
+        ConfigValues config, CancellationToken cancellation) => new(
     [
         .. SalesforceKeys.FindProblems(config),
         .. ConfigChecks.ProblemsOf(SObjectSinkSettings.ExternalIdKey, () => SObjectSinkSettings.From(config)),
@@ -22,7 +23,8 @@ public sealed class SalesforceSObjectSinkConnector : SinkConnector
         return Task.CompletedTask;
     }
 
-    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
+    public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
+        int max, CancellationToken cancellation) =>
         new([.. Enumerable.Repeat(_settings, max)]);
 
     public override SinkTask CreateTask() => new SObjectSinkTask();

@@ -5,11 +5,16 @@ using Milena.Connect.Common;
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>
-/// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the last record that it returned.
+/// Reads a snapshot of the existing rows, if configured, and then their changes. After a failure it continues after the
+/// last record that it returned.
 /// </summary>
 /// <param name="position">Where an earlier run has left off; null for the first one.</param>
 internal sealed class ChangeSource(
-    OpenSession open, SqlServerSettings settings, ISourceTaskContext context, SnapshotProgress progress, Position? position) : IChangeSource
+    OpenSession open,
+    SqlServerSettings settings,
+    ISourceTaskContext context,
+    SnapshotProgress progress,
+    Position? position) : IChangeSource
 {
     /// <summary>How many tables without capture the status names.</summary>
     private const int MaxNamed = 10;
@@ -49,7 +54,9 @@ internal sealed class ChangeSource(
 
     public bool IsServerError(Exception error) => error is SqlException;
 
-    /// <remarks>A table may be dropped between the catalog's response and the query. The next try reads the catalog again.</remarks>
+    /// <remarks>
+    /// A table may be dropped between the catalog's response and the query. The next try reads the catalog again.
+    /// </remarks>
     public ConnectException Explain(Exception error)
     {
         var message = $"SQL Server at {settings.Connection.DataSource}/{settings.NamedDatabase}: {error.Message}";
@@ -86,7 +93,8 @@ internal sealed class ChangeSource(
         };
     }
 
-    private async IAsyncEnumerable<SourceRecord> ReadSnapshotAndChangesAsync([EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SourceRecord> ReadSnapshotAndChangesAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await open(settings.Connection, cancellation);
         var catalog = new Catalog(session, settings);
@@ -97,7 +105,8 @@ internal sealed class ChangeSource(
         var next = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
         if (NeedsSnapshot())
         {
-            // Replay the changes since an earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
+            // Replay the changes since an earlier position after the snapshot, so that rows deleted meanwhile are also
+            // deleted in the topics.
             if (_position is { } earlier)
             {
                 if (await ChangeStream.FindGapAsync(catalog, captures, earlier, cancellation) is null)
@@ -111,7 +120,8 @@ internal sealed class ChangeSource(
             }
 
             progress.Reset(ChunkSource.GetStartedInstances(captures).Select(ChunkSource.ToListedTable));
-            // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
+            // Store the position before the first row: after a crash, it tells from where the rows that have arrived
+            // must be followed.
             _position = next with { IsInSnapshot = true };
             yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
             var snapshot = new Snapshot(session, catalog, settings, _envelope, context);
@@ -142,7 +152,9 @@ internal sealed class ChangeSource(
 
     private void ReportUnreadTables(Captures captures)
     {
-        if (_reported is not null && _reported.Uncaptured.SequenceEqual(captures.Uncaptured) && _reported.Instances.Count == captures.Instances.Count)
+        if (_reported is not null
+            && _reported.Uncaptured.SequenceEqual(captures.Uncaptured)
+            && _reported.Instances.Count == captures.Instances.Count)
         {
             return;
         }
@@ -150,7 +162,9 @@ internal sealed class ChangeSource(
         _reported = captures;
         var tables = captures.Instances.Select(instance => instance.Table).Concat(captures.Uncaptured);
         var unused = settings.FindUnused([.. tables.Select(table => (table.Schema, table.Name))]);
-        var warning = unused.Count == 0 ? null : $"No table that the user may read matches {string.Join(", ", unused)}.";
+        var warning = unused.Count == 0
+            ? null
+            : $"No table that the user may read matches {string.Join(", ", unused)}.";
         context.ReportStatus("tables", warning);
         context.ReportStatus("capture", DescribeUncaptured(captures.Uncaptured));
     }

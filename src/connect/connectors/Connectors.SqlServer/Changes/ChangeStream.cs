@@ -4,12 +4,18 @@ namespace Milena.Connectors.SqlServer;
 
 /// <summary>Merges the change tables into one sequence of records, in the order of commits.</summary>
 /// <remarks>
-/// It reads in rounds, each up to the last commit that the capture job has copied. The job writes all change tables in one transaction, so nothing
-/// appears below that commit later. A transaction that was read in part is read again from its start, and the known rows are dropped.
+/// It reads in rounds, each up to the last commit that the capture job has copied. The job writes all change tables in
+/// one transaction, so nothing appears below that commit later. A transaction that was read in part is read again from
+/// its start, and the known rows are dropped.
 /// </remarks>
 /// <param name="reportTables">Gets the tables at each round.</param>
 internal sealed class ChangeStream(
-    ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, IncrementalSnapshot incremental, Position from,
+    ISession session,
+    Catalog catalog,
+    SqlServerSettings settings,
+    Envelope envelope,
+    IncrementalSnapshot incremental,
+    Position from,
     Action<Captures> reportTables)
 {
     private volatile Position? _idlePosition;
@@ -64,7 +70,8 @@ internal sealed class ChangeStream(
     }
 
     /// <returns>Why the changes do not continue at a position; null if they do.</returns>
-    public static async Task<string?> FindGapAsync(Catalog catalog, Captures captures, Position position, CancellationToken cancellation)
+    public static async Task<string?> FindGapAsync(
+        Catalog catalog, Captures captures, Position position, CancellationToken cancellation)
     {
         if (!await catalog.HasCommitAsync(position.Commit, cancellation))
         {
@@ -74,7 +81,10 @@ internal sealed class ChangeStream(
         return Coverage.FindGap(captures, position);
     }
 
-    /// <summary>Ends early if the change tables were cleaned up, altered or replaced meanwhile. The next round then checks for a gap.</summary>
+    /// <summary>
+    /// Ends early if the change tables were cleaned up, altered or replaced meanwhile. The next round then checks for a
+    /// gap.
+    /// </summary>
     private async IAsyncEnumerable<SourceRecord> ReadRoundAsync(
         Captures captures, Lsn end, TimeSpan zone, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -119,7 +129,8 @@ internal sealed class ChangeStream(
             readersToAdvance.Add(head.Reader);
         }
 
-        // Takes the next change of each waiting reader. A page counts only if the catalog is the same after it was read.
+        // Takes the next change of each waiting reader. A page counts only if the catalog is the same after it was
+        // read.
         async ValueTask<bool> TryAdvanceReadersAsync()
         {
             if (readersToAdvance.FindAll(reader => reader.NeedsPage) is { Count: > 0 } needingPage)
@@ -149,10 +160,13 @@ internal sealed class ChangeStream(
         }
     }
 
-    /// <summary>Only the last record of a change carries the new offset, so a restart never skips the rest of a change.</summary>
+    /// <summary>
+    /// Only the last record of a change carries the new offset, so a restart never skips the rest of a change.
+    /// </summary>
     private IEnumerable<SourceRecord> DeliverChange(OpenTransaction transaction, Change change)
     {
-        // The records of a repeated row are made and dropped, so that the later ones have their right places in the transaction.
+        // The records of a repeated row are made and dropped, so that the later ones have their right places in the
+        // transaction.
         var records = transaction.Add(change, Position.ToOffset());
         if (Position.Within is { } known && ChangePosition.Order.Compare(change.Place, known) <= 0)
         {
@@ -167,7 +181,12 @@ internal sealed class ChangeStream(
             incremental.Apply(change.Table, before, after);
         }
 
-        var next = new Position(transaction.Commit) { Within = change.Place, Serial = transaction.Serial, Tables = Position.Tables };
+        var next = new Position(transaction.Commit)
+        {
+            Within = change.Place,
+            Serial = transaction.Serial,
+            Tables = Position.Tables,
+        };
         for (var i = 0; i < records.Count; i++)
         {
             IsWithinChange = i < records.Count - 1;

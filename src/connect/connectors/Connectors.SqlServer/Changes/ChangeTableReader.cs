@@ -4,14 +4,22 @@ namespace Milena.Connectors.SqlServer;
 /// <param name="Place">That of its last row.</param>
 /// <param name="Committed">On the server's clock; null if the cleanup job has just removed it.</param>
 /// <param name="Old">The row before an update.</param>
-internal sealed record Change(ChangePosition Place, WideTime? Committed, CapturedTable Table, string?[] Values, string?[]? Old);
+internal sealed record Change(
+    ChangePosition Place, WideTime? Committed, CapturedTable Table, string?[] Values, string?[]? Old);
 
-/// <summary>Reads a range of one change table in pages, so that one connection serves all tables, and holds no lock between pages.</summary>
+/// <summary>
+/// Reads a range of one change table in pages, so that one connection serves all tables, and holds no lock between
+/// pages.
+/// </summary>
 /// <param name="first">The first commit to read.</param>
 /// <param name="last">The last commit to read.</param>
-internal sealed class ChangeTableReader(ISession session, CaptureInstance instance, TableShape shape, Lsn first, Lsn last, int pageRows)
+internal sealed class ChangeTableReader(
+    ISession session, CaptureInstance instance, TableShape shape, Lsn first, Lsn last, int pageRows)
 {
-    /// <summary>The four columns of <see cref="ChangePosition"/>, and the time. The values follow, and then a flag for each large column.</summary>
+    /// <summary>
+    /// The four columns of <see cref="ChangePosition"/>, and the time. The values follow, and then a flag for each
+    /// large column.
+    /// </summary>
     private const int MetadataColumns = 5;
     private const int TimeColumn = 4;
 
@@ -28,8 +36,12 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
         var count = 0;
         (string, object)[] parameters =
         [
-            ("@lsn", _fetched.Commit), ("@command", _fetched.Command), ("@sequence", _fetched.Sequence), ("@operation", _fetched.Operation),
-            ("@last", last), ("@rows", limit),
+            ("@lsn", _fetched.Commit),
+            ("@command", _fetched.Command),
+            ("@sequence", _fetched.Sequence),
+            ("@operation", _fetched.Operation),
+            ("@last", last),
+            ("@rows", limit),
         ];
         await foreach (var row in session.ReadAsync(BuildPageQuery(), parameters, cancellation))
         {
@@ -126,16 +138,19 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
     {
         if (row[1] is null)
         {
-            throw new ConnectException($"cdc.{instance.ChangeTable} has rows without __$command_id, from a server before 2016. Their order is unknown.");
+            throw new ConnectException(
+                $"cdc.{instance.ChangeTable} has rows without __$command_id, from a server before 2016. Their order is unknown.");
         }
 
-        return new ChangePosition(Lsn.Parse(row[0]!), Catalog.ParseInt(row[1]), Lsn.Parse(row[2]!), Catalog.ParseInt(row[3]));
+        return new ChangePosition(
+            Lsn.Parse(row[0]!), Catalog.ParseInt(row[1]), Lsn.Parse(row[2]!), Catalog.ParseInt(row[3]));
     }
 
     private string BuildPageQuery()
     {
         const string Place = "c.[__$start_lsn], c.[__$command_id], c.[__$seqval], c.[__$operation]";
-        var flags = shape.Columns.Where(column => column.IsLarge).Select(column => $"sys.fn_cdc_is_bit_set({column.Ordinal}, c.[__$update_mask])");
+        var flags = shape.Columns.Where(column => column.IsLarge)
+            .Select(column => $"sys.fn_cdc_is_bit_set({column.Ordinal}, c.[__$update_mask])");
         return $"""
             SELECT {string.Join(", ", [Place, "m.tran_end_time", .. shape.GetSelectExpressions(), .. flags])}
             FROM cdc.{Session.Quote(instance.ChangeTable)} AS c LEFT JOIN cdc.lsn_time_mapping AS m ON m.start_lsn = c.[__$start_lsn]

@@ -6,8 +6,9 @@ namespace Milena.Connectors.SqlServer;
 
 /// <summary>SQL Server's side of incremental snapshots.</summary>
 /// <remarks>
-/// The capture job copies only what is committed, so a query sees all delivered changes. The high watermark is the last commit that the job has
-/// copied. As in the first snapshot, a row may therefore already contain a change that follows it.
+/// The capture job copies only what is committed, so a query sees all delivered changes. The high watermark is the last
+/// commit that the job has copied. As in the first snapshot, a row may therefore already contain a change that follows
+/// it.
 /// </remarks>
 /// <param name="delivered">The last commit whose changes were delivered.</param>
 internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, Envelope envelope, Func<Lsn> delivered)
@@ -15,7 +16,9 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 {
     private const int LockTimeoutError = 1222;
 
-    /// <summary>Cached key orders by change table and version, so that a listing describes only new or altered tables.</summary>
+    /// <summary>
+    /// Cached key orders by change table and version, so that a listing describes only new or altered tables.
+    /// </summary>
     private Dictionary<(int Id, string Version), string?> _keyOrders = [];
     private ISession? _session;
 
@@ -23,9 +26,11 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 
     /// <summary>The newest change table of each table for which the capture job has begun.</summary>
     public static IEnumerable<CaptureInstance> GetStartedInstances(Captures captures) =>
-        captures.Instances.Where(instance => instance.Start is not null).GroupBy(instance => instance.Table.Id, (_, ofTable) => ofTable.Last());
+        captures.Instances.Where(instance => instance.Start is not null)
+            .GroupBy(instance => instance.Table.Id, (_, ofTable) => ofTable.Last());
 
-    public static ListedTable ToListedTable(CaptureInstance instance) => new(instance.Table.Schema, instance.Table.Name, $"{instance.Table.Id}");
+    public static ListedTable ToListedTable(CaptureInstance instance) =>
+        new(instance.Table.Schema, instance.Table.Name, $"{instance.Table.Id}");
 
     public async Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation)
     {
@@ -55,7 +60,8 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
     }
 
-    public async IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<SnapshotRow> ReadAsync(
+        ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var rows = ReadRowsAsync(query, cancellation).GetAsyncEnumerator(cancellation);
         while (await MoveNextOrDelayAsync(rows))
@@ -66,7 +72,8 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
 
     public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
     {
-        var (end, _) = await new Catalog(await GetOrOpenSessionAsync(cancellation), settings).FindEndAsync(cancellation);
+        var (end, _) = await new Catalog(await GetOrOpenSessionAsync(cancellation), settings)
+            .FindEndAsync(cancellation);
         return () => end <= delivered();
     }
 
@@ -87,15 +94,18 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         if (_session is null)
         {
             _session = await open(settings.Connection, cancellation);
-            // Locks time out quickly, because streaming pauses during a query, and a writer may hold its locks for long.
+            // Locks time out quickly, because streaming pauses during a query, and a writer may hold its locks for
+            // long.
             await _session.ReadAsync("SET LOCK_TIMEOUT 2000", [], cancellation).CountAsync(cancellation);
-            await _session.ReadAsync($"SET TRANSACTION ISOLATION LEVEL {settings.Isolation}", [], cancellation).CountAsync(cancellation);
+            await _session.ReadAsync($"SET TRANSACTION ISOLATION LEVEL {settings.Isolation}", [], cancellation)
+                .CountAsync(cancellation);
         }
 
         return _session;
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
+        ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var session = await GetOrOpenSessionAsync(cancellation);
         var catalog = new Catalog(session, settings);
@@ -117,7 +127,8 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
     }
 
-    private static string BuildRangeClauses(ChunkQuery query, IReadOnlyList<Column> key, List<(string, object)> parameters)
+    private static string BuildRangeClauses(
+        ChunkQuery query, IReadOnlyList<Column> key, List<(string, object)> parameters)
     {
         if (query.MaxRows is not { } count)
         {
@@ -160,7 +171,10 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
     }
 
     /// <summary>The expression that makes a value of a type from a text.</summary>
-    /// <returns>Null for types whose texts do not give their order for certain. Comparing a varchar with Unicode, for one, changes it.</returns>
+    /// <returns>
+    /// Null for types whose texts do not give their order for certain. Comparing a varchar with Unicode, for one,
+    /// changes it.
+    /// </returns>
     private static string? FindCastExpression(ServerType type, string parameter) => type.Name switch
     {
         "bit" or "tinyint" or "smallint" or "int" or "bigint" => $"CAST({parameter} AS {type.Name})",
@@ -192,9 +206,10 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
     }
 
-    private static SnapshotDelayedException CreateDelayedException(Exception error) => new(error.Message.TrimEnd('.'), error)
-    {
-        NeedsUser = error is SqlException { Number: not (LockTimeoutError or SqlServerErrors.InvalidObjectName) }
-            && !SqlExceptions.IsTransient(error)
-    };
+    private static SnapshotDelayedException CreateDelayedException(Exception error) =>
+        new(error.Message.TrimEnd('.'), error)
+        {
+            NeedsUser = error is SqlException { Number: not (LockTimeoutError or SqlServerErrors.InvalidObjectName) }
+                && !SqlExceptions.IsTransient(error)
+        };
 }

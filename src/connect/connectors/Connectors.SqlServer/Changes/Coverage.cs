@@ -1,13 +1,17 @@
 namespace Milena.Connectors.SqlServer;
 
-/// <summary>Decides which change table has a table's changes from where to where, and whether any are gone. No I/O.</summary>
+/// <summary>
+/// Decides which change table has a table's changes from where to where, and whether any are gone. No I/O.
+/// </summary>
 internal static class Coverage
 {
     /// <summary>The value of <see cref="Position.Tables"/> at a commit.</summary>
     public static string TablesAt(Captures captures, Lsn commit) =>
         string.Join(',', GetTableIdsCapturedAt(captures, commit).Distinct());
 
-    /// <returns>A description of a gap between the position and a table's changes; null if no table has a gap.</returns>
+    /// <returns>
+    /// A description of a gap between the position and a table's changes; null if no table has a gap.
+    /// </returns>
     public static string? FindGap(Captures captures, Position position)
     {
         var followed = position.Tables.Split(',', StringSplitOptions.TrimEntries).ToHashSet();
@@ -23,10 +27,14 @@ internal static class Coverage
             + $"To go on without them, remove {lost.Id} from the offset's {Position.TablesKey}, or use {ChangeConfig.TableExclude}";
     }
 
-    /// <summary>The ranges of commits to read, both ends included. A newer change table takes over from its first commit on.</summary>
-    public static IEnumerable<(CaptureInstance Instance, Lsn First, Lsn Last)> SplitIntoRanges(Captures captures, Lsn first, Lsn last)
+    /// <summary>
+    /// The ranges of commits to read, both ends included. A newer change table takes over from its first commit on.
+    /// </summary>
+    public static IEnumerable<(CaptureInstance Instance, Lsn First, Lsn Last)> SplitIntoRanges(
+        Captures captures, Lsn first, Lsn last)
     {
-        foreach (var tableInstances in captures.Instances.Where(instance => instance.Start is not null).GroupBy(instance => instance.Table.Id))
+        foreach (var tableInstances in captures.Instances.Where(instance => instance.Start is not null)
+            .GroupBy(instance => instance.Table.Id))
         {
             var end = last.Value;
             foreach (var instance in tableInstances.Reverse())

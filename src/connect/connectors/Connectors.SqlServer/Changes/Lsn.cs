@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Milena.Connectors.SqlServer;
 
-/// <summary>A log sequence number: a place in a database's log. The server compares its ten bytes like one number.</summary>
+/// <summary>
+/// A log sequence number: a place in a database's log. The server compares its ten bytes like one number.
+/// </summary>
 internal readonly record struct Lsn(UInt128 Value)
 {
     public const int Length = 10;
@@ -36,13 +38,14 @@ internal readonly record struct Lsn(UInt128 Value)
     }
 
     /// <summary>The form of Debezium's offsets and records.</summary>
-    public override string ToString() => Value.ToString("x20", CultureInfo.InvariantCulture).Insert(16, ":").Insert(8, ":");
+    public override string ToString() =>
+        Value.ToString("x20", CultureInfo.InvariantCulture).Insert(16, ":").Insert(8, ":");
 }
 
 /// <summary>The place of a row in the change tables. They are sorted by these four columns.</summary>
 /// <param name="Command">
-/// Orders a transaction. <paramref name="Sequence"/> alone does not: an update of many keys is all its deletes and then all its inserts, and each
-/// insert has the sequence of its delete.
+/// Orders a transaction. <paramref name="Sequence"/> alone does not: an update of many keys is all its deletes and then
+/// all its inserts, and each insert has the sequence of its delete.
 /// </param>
 internal readonly record struct ChangePosition(Lsn Commit, int Command, Lsn Sequence, int Operation)
 {
@@ -51,7 +54,8 @@ internal readonly record struct ChangePosition(Lsn Commit, int Command, Lsn Sequ
     public const int BeforeUpdate = 3;
     public const int AfterUpdate = 4;
 
-    public static IComparer<ChangePosition> Order { get; } = Comparer<ChangePosition>.Create((left, right) => left.Parts.CompareTo(right.Parts));
+    public static IComparer<ChangePosition> Order { get; } = Comparer<ChangePosition>.Create(
+        (left, right) => left.Parts.CompareTo(right.Parts));
 
     private (UInt128, int, UInt128, int) Parts => (Commit.Value, Command, Sequence.Value, Operation);
 

@@ -14,7 +14,9 @@ internal sealed class OpenTransaction
         _settings = settings;
         _envelope = envelope;
         Commit = first.Place.Commit;
-        _timeUs = first.Committed is { } time ? (long)(time - zone).Count(TimeSpan.TicksPerMicrosecond) : Envelope.NowUs;
+        _timeUs = first.Committed is { } time
+            ? (long)(time - zone).Count(TimeSpan.TicksPerMicrosecond)
+            : Envelope.NowUs;
         Records = new TransactionRecords(settings, envelope, Commit.ToString(), _timeUs);
     }
 
@@ -37,11 +39,14 @@ internal sealed class OpenTransaction
         // An update has two rows in the change table.
         Serial += change.Old is null ? 1 : 2;
         _sequence = change.Place.Sequence;
-        var source = new Origin("false", _timeUs, Commit, _sequence, Serial).ToSource(_envelope, _settings, change.Table);
+        var source = new Origin("false", _timeUs, Commit, _sequence, Serial)
+            .ToSource(_envelope, _settings, change.Table);
         return change.Place.Operation switch
         {
-            ChangePosition.Insert when !_settings.Skips("c") => Records.Insert(change.Table, change.Values, source, offset),
-            ChangePosition.Delete when !_settings.Skips("d") => Records.Delete(change.Table, change.Values, source, offset),
+            ChangePosition.Insert when !_settings.Skips("c") =>
+                Records.Insert(change.Table, change.Values, source, offset),
+            ChangePosition.Delete when !_settings.Skips("d") =>
+                Records.Delete(change.Table, change.Values, source, offset),
             ChangePosition.AfterUpdate when !_settings.Skips("u") =>
                 Records.Update(change.Table, change.Old, change.Old, change.Values, source, offset),
             _ => [],

@@ -1,7 +1,9 @@
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>The log position and time of a row, for the field <c>source</c> of its record.</summary>
-/// <param name="Snapshot">The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.</param>
+/// <param name="Snapshot">
+/// The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.
+/// </param>
 internal sealed record Origin(string Snapshot, long TimeUs, Lsn Commit, Lsn? Change = null, long? Serial = null)
 {
     private const string Connector = "sqlserver";

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Milena.Connectors.SqlServer;
 
-/// <summary>How far the changes were read. Offsets have Debezium's form, so that each connector can continue where the other stopped.</summary>
+/// <summary>
+/// How far the changes were read. Offsets have Debezium's form, so that each connector can continue where the other
+/// stopped.
+/// </summary>
 /// <param name="Commit">The last transaction that was read, in full or up to <see cref="Within"/>.</param>
 internal sealed record Position(Lsn Commit)
 {
@@ -26,8 +29,8 @@ internal sealed record Position(Lsn Commit)
     public bool IsInSnapshot { get; init; }
 
     /// <summary>
-    /// The ids of the tables whose changes were captured here, between commas. If the changes of such a table begin later, some are gone; for
-    /// another table it means that its capture is new.
+    /// The ids of the tables whose changes were captured here, between commas. If the changes of such a table begin
+    /// later, some are gone; for another table it means that its capture is new.
     /// </summary>
     public string Tables { get; init; } = "";
 
@@ -72,7 +75,8 @@ internal sealed record Position(Lsn Commit)
             return new ChangePosition(commit, GetNumber(CommandKey), Lsn.Parse(change), GetNumber(OperationKey));
         }
 
-        string? FindText(string key) => offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+        string? FindText(string key) =>
+            offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 
         int GetNumber(string key) => int.Parse(FindText(key) ?? "0", CultureInfo.InvariantCulture);
     }

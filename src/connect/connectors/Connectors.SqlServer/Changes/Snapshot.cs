@@ -4,15 +4,17 @@ namespace Milena.Connectors.SqlServer;
 
 /// <summary>Reads the existing rows, table by table.</summary>
 /// <remarks>
-/// The capture job runs behind the writers, so no lock would tie the rows to one commit. The position is taken before the first row instead: a
-/// change may be both in the rows and among the changes that follow, but no change is lost.
+/// The capture job runs behind the writers, so no lock would tie the rows to one commit. The position is taken before
+/// the first row instead: a change may be both in the rows and among the changes that follow, but no change is lost.
 /// </remarks>
-internal sealed class Snapshot(ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, ISourceTaskContext context)
+internal sealed class Snapshot(
+    ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, ISourceTaskContext context)
 {
     private const string Subject = "snapshot";
 
     /// <param name="next">Where the changes continue.</param>
-    public async IAsyncEnumerable<SourceRecord> ReadAsync(Captures captures, Position next, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<SourceRecord> ReadAsync(
+        Captures captures, Position next, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var snapshotOffset = (next with { IsInSnapshot = true }).ToOffset();
         await foreach (var row in SnapshotRow.MarkAsync(ReadRowsAsync(captures, cancellation), cancellation))
@@ -27,7 +29,8 @@ internal sealed class Snapshot(ISession session, Catalog catalog, SqlServerSetti
         context.ReportStatus(Subject, null);
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(Captures captures, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
+        Captures captures, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var newest = captures.Instances.Where(instance => settings.HasRows(instance.Table.Schema, instance.Table.Name))
             .GroupBy(instance => instance.Table.Id, (_, ofTable) => ofTable.Last()).ToList();

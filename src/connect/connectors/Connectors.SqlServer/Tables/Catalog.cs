@@ -8,7 +8,9 @@ internal sealed record SourceTable(int Id, string Schema, string Name)
 }
 
 /// <summary>A change table. A table has at most two, so that its columns can change without a gap.</summary>
-/// <param name="Start">The first commit whose changes it has; null until the capture job has begun. The cleanup job moves it.</param>
+/// <param name="Start">
+/// The first commit whose changes it has; null until the capture job has begun. The cleanup job moves it.
+/// </param>
 /// <param name="Version">Changes when the table or the change table is altered.</param>
 internal sealed record CaptureInstance(SourceTable Table, int Id, string ChangeTable, Lsn? Start, string Version);
 
@@ -30,7 +32,9 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         ORDER BY s.name, t.name, i.create_date, i.object_id
         """;
 
-    /// <summary>Each column as the change table has it (c), and as the table has it now (t). A CLR type has no system type.</summary>
+    /// <summary>
+    /// Each column as the change table has it (c), and as the table has it now (t). A CLR type has no system type.
+    /// </summary>
     private const string ColumnsSql =
         """
         SELECT k.column_name, k.column_ordinal, c.max_length,
@@ -61,13 +65,17 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
     /// <exception cref="ConnectException">The database has no change data capture.</exception>
     public async Task CheckEnabledAsync(CancellationToken cancellation)
     {
-        if (await QueryAsync("SELECT is_cdc_enabled FROM sys.databases WHERE name = DB_NAME()", [], cancellation) is not [["1"]])
+        if (await QueryAsync("SELECT is_cdc_enabled FROM sys.databases WHERE name = DB_NAME()", [], cancellation)
+            is not [["1"]])
         {
-            throw new ConnectException($"The database {settings.NamedDatabase} does not capture changes. Run sys.sp_cdc_enable_db in it.");
+            throw new ConnectException(
+                $"The database {settings.NamedDatabase} does not capture changes. Run sys.sp_cdc_enable_db in it.");
         }
     }
 
-    /// <returns>The last commit that the capture job has copied, and how far the server's clock is ahead of UTC.</returns>
+    /// <returns>
+    /// The last commit that the capture job has copied, and how far the server's clock is ahead of UTC.
+    /// </returns>
     public async Task<(Lsn Commit, TimeSpan Zone)> FindEndAsync(CancellationToken cancellation)
     {
         const string Query = "SELECT sys.fn_cdc_get_max_lsn(), DATEPART(TZOFFSET, SYSDATETIMEOFFSET())";
@@ -87,7 +95,9 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
 
     /// <summary>Whether the server still lists a commit. The cleanup job removes it with its changes.</summary>
     public async Task<bool> HasCommitAsync(Lsn commit, CancellationToken cancellation) =>
-        (await QueryAsync("SELECT 1 FROM cdc.lsn_time_mapping WHERE start_lsn = @lsn", [("@lsn", commit)], cancellation)).Count > 0;
+        (await QueryAsync(
+            "SELECT 1 FROM cdc.lsn_time_mapping WHERE start_lsn = @lsn", [("@lsn", commit)], cancellation)).Count
+        > 0;
 
     public async Task<Captures> ListAsync(CancellationToken cancellation)
     {
@@ -103,7 +113,9 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
                 continue;
             }
 
-            var name = row[4] ?? throw new ConnectException($"The user may not read the change table of {table}. It needs SELECT on the schema cdc.");
+            var name = row[4]
+                ?? throw new ConnectException(
+                    $"The user may not read the change table of {table}. It needs SELECT on the schema cdc.");
             var id = ParseInt(changeTableId);
             Lsn? start = row[5] is { } startText ? Lsn.Parse(startText) : null;
             instances.Add(new CaptureInstance(table, id, name, start, Version: $"{row[6]} {row[7]}"));
@@ -123,21 +135,28 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         return known.Shape;
     }
 
-    /// <param name="isSnapshot">Whether the table itself is read. Its types change before those of the change table.</param>
-    public async Task<TableShape> DescribeAsync(CaptureInstance instance, bool isSnapshot, CancellationToken cancellation)
+    /// <param name="isSnapshot">
+    /// Whether the table itself is read. Its types change before those of the change table.
+    /// </param>
+    public async Task<TableShape> DescribeAsync(
+        CaptureInstance instance, bool isSnapshot, CancellationToken cancellation)
     {
         var table = instance.Table;
         var keys = (await QueryAsync(KeySql, [("@source", table.Id)], cancellation)).ConvertAll(row => row[0]!);
         var rows = await QueryAsync(ColumnsSql, [("@source", table.Id), ("@changes", instance.Id)], cancellation);
         if (rows.Count == 0 || rows.Exists(row => row[2] is null))
         {
-            throw new RetriableException($"The columns of cdc.{instance.ChangeTable} are not in the catalog. It may just have been dropped.");
+            throw new RetriableException(
+                $"The columns of cdc.{instance.ChangeTable} are not in the catalog. It may just have been dropped.");
         }
 
-        var columns = rows.Where(row => keys.Contains(row[0]!) || settings.HasColumn(table.Schema, table.Name, row[0]!)).Select(ParseColumn).ToList();
+        var columns = rows.Where(row => keys.Contains(row[0]!) || settings.HasColumn(table.Schema, table.Name, row[0]!))
+            .Select(ParseColumn)
+            .ToList();
         if (keys.Find(key => !columns.Exists(column => column.Name == key)) is { } missing)
         {
-            throw new ConnectException($"The column {missing} of the primary key of {table} is computed, or not captured.");
+            throw new ConnectException(
+                $"The column {missing} of the primary key of {table} is computed, or not captured.");
         }
 
         return new TableShape(settings, table, columns, keys);
@@ -152,7 +171,9 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
             var isDropped = nullability is null;
             var typeIndex = isSnapshot && !isDropped ? SourceTableTypeIndex : ChangeTableTypeIndex;
             var type = new ServerType(
-                Name: row[typeIndex] ?? "", Precision: ParseInt(row[typeIndex + 1]), Scale: ParseInt(row[typeIndex + 2]));
+                Name: row[typeIndex] ?? "",
+                Precision: ParseInt(row[typeIndex + 1]),
+                Scale: ParseInt(row[typeIndex + 2]));
             var isLarge = maxLength == "-1" || type.IsWithoutPast;
             var defaultValue = ColumnTypes.ParseDefault(row[10], type);
             return new Column(
@@ -163,6 +184,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         }
     }
 
-    private ValueTask<List<string?[]>> QueryAsync(string statement, IReadOnlyList<(string, object)> parameters, CancellationToken cancellation) =>
+    private ValueTask<List<string?[]>> QueryAsync(
+        string statement, IReadOnlyList<(string, object)> parameters, CancellationToken cancellation) =>
         session.ReadAsync(statement, parameters, cancellation).ToListAsync(cancellation);
 }

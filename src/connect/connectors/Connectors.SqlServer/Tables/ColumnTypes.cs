@@ -11,12 +11,17 @@ internal sealed record ServerType(string Name, int Precision, int Scale)
     public bool IsWithoutPast => Name is "text" or "ntext" or "image";
 }
 
-/// <summary>Debezium's schemas for SQL Server's types, read from the texts of <see cref="Session.FormatValue"/>.</summary>
+/// <summary>
+/// Debezium's schemas for SQL Server's types, read from the texts of <see cref="Session.FormatValue"/>.
+/// </summary>
 internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTypes(settings)
 {
     private readonly string _unavailable = settings.Unavailable;
 
-    /// <summary>The expression that reads a column. The server converts CLR types, because the driver would need their assemblies.</summary>
+    /// <summary>
+    /// The expression that reads a column. The server converts CLR types, because the driver would need their
+    /// assemblies.
+    /// </summary>
     public string BuildSelectExpression(string column, ServerType type) => type.Name switch
     {
         "geography" or "geometry" or "hierarchyid" => $"{column}.ToString()",
@@ -41,7 +46,8 @@ internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTy
     private ColumnType? FindKnownType(ServerType type) => type.Name switch
     {
         "bit" => new ColumnType(Schema.Boolean, text => int.Parse(text, CultureInfo.InvariantCulture) != 0, false),
-        "tinyint" or "smallint" => new ColumnType(Schema.Int16, text => short.Parse(text, CultureInfo.InvariantCulture), (short)0),
+        "tinyint" or "smallint" =>
+            new ColumnType(Schema.Int16, text => short.Parse(text, CultureInfo.InvariantCulture), (short)0),
         "int" => new ColumnType(Schema.Int32, text => int.Parse(text, CultureInfo.InvariantCulture), 0),
         "bigint" => new ColumnType(Schema.Int64, text => long.Parse(text, CultureInfo.InvariantCulture), 0L),
         "real" => new ColumnType(Schema.Float32, text => float.Parse(text, CultureInfo.InvariantCulture), 0f),
@@ -49,11 +55,14 @@ internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTy
         "decimal" or "numeric" or "money" or "smallmoney" => Decimal(type.Scale, type.Precision, text => text),
         "date" or "time" => Time(type.Name, type.Scale),
         "datetime" or "smalldatetime" or "datetime2" => Time("timestamp", type.Scale),
-        "datetimeoffset" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTimestamp"), TimeText.ZonedTimestamp, "1970-01-01T00:00:00Z"),
+        "datetimeoffset" => new ColumnType(
+            Named(Schema.String, "io.debezium.time.ZonedTimestamp"), TimeText.ZonedTimestamp, "1970-01-01T00:00:00Z"),
         "xml" => new ColumnType(Named(Schema.String, "io.debezium.data.Xml"), text => text, ""),
-        "binary" or "varbinary" or "image" or "timestamp" => Binary(Convert.FromHexString, Encoding.UTF8.GetBytes(_unavailable)),
+        "binary" or "varbinary" or "image" or "timestamp" =>
+            Binary(Convert.FromHexString, Encoding.UTF8.GetBytes(_unavailable)),
         "char" or "varchar" or "nchar" or "nvarchar" or "text" or "ntext" or "uniqueidentifier" or "sql_variant"
-            or "geography" or "geometry" or "hierarchyid" => new ColumnType(Schema.String, text => text, "", _unavailable),
+            or "geography" or "geometry" or "hierarchyid" =>
+                new ColumnType(Schema.String, text => text, "", _unavailable),
         _ => null,
     };
 

@@ -17,7 +17,8 @@ internal sealed class TableShape
     private readonly ColumnTypes _types;
 
     /// <param name="keys">The names of the primary key's columns, in its order.</param>
-    public TableShape(SqlServerSettings settings, SourceTable table, IReadOnlyList<Column> columns, IReadOnlyList<string> keys)
+    public TableShape(
+        SqlServerSettings settings, SourceTable table, IReadOnlyList<Column> columns, IReadOnlyList<string> keys)
     {
         Columns = columns;
         _types = new ColumnTypes(settings);
@@ -50,9 +51,15 @@ internal sealed class TableShape
 
     /// <summary>The expressions for all columns, of a table with the alias <c>c</c>.</summary>
     public IEnumerable<string> GetSelectExpressions() =>
-        Columns.Select(column => column.IsDropped ? "NULL" : _types.BuildSelectExpression($"c.{Session.Quote(column.Name)}", column.Type));
+        Columns.Select(
+            column => column.IsDropped
+                ? "NULL"
+                : _types.BuildSelectExpression($"c.{Session.Quote(column.Name)}", column.Type));
 
-    /// <summary>The schemas for these rows. A column that is NOT NULL today may be null in an older change, whose fields are then optional.</summary>
+    /// <summary>
+    /// The schemas for these rows. A column that is NOT NULL today may be null in an older change, whose fields are
+    /// then optional.
+    /// </summary>
     public CapturedTable GetTableFor(string?[] row, string?[]? old = null)
     {
         for (var i = 0; i < Columns.Count; i++)

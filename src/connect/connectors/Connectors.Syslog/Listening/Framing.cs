@@ -4,7 +4,9 @@ using System.Text;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>Splits a stream into messages, with both framings of RFC 6587: a length before the message, or a line end after it.</summary>
+/// <summary>
+/// Splits a stream into messages, with both framings of RFC 6587: a length before the message, or a line end after it.
+/// </summary>
 internal static class Framing
 {
     /// <summary>Longer messages are split.</summary>
@@ -75,8 +77,8 @@ internal static class Framing
     }
 
     /// <summary>
-    /// Reads a length prefix: a number followed by a space and the start of the priority. The number alone is not enough, because lines
-    /// may start with one too.
+    /// Reads a length prefix: a number followed by a space and the start of the priority. The number alone is not
+    /// enough, because lines may start with one too.
     /// </summary>
     /// <param name="prefix">The bytes before the message; 0 where it is not yet known.</param>
     /// <returns>False where there is no length.</returns>

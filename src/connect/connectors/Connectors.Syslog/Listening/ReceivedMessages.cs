@@ -5,7 +5,9 @@ namespace Milena.Connectors.Syslog;
 /// <param name="From">The address of the sender.</param>
 internal readonly record struct Received(byte[] Bytes, string From, DateTimeOffset Time);
 
-/// <summary>Messages between the network and the topic. While there are too many, no more are read from the network.</summary>
+/// <summary>
+/// Messages between the network and the topic. While there are too many, no more are read from the network.
+/// </summary>
 internal sealed class ReceivedMessages
 {
     private const int MaxMessages = 50_000;
@@ -13,7 +15,8 @@ internal sealed class ReceivedMessages
 
     private static readonly TimeSpan FullBufferPollInterval = TimeSpan.FromMilliseconds(10);
 
-    private readonly Channel<Received> _messages = Channel.CreateBounded<Received>(new BoundedChannelOptions(MaxMessages) { SingleReader = true });
+    private readonly Channel<Received> _messages = Channel.CreateBounded<Received>(
+        new BoundedChannelOptions(MaxMessages) { SingleReader = true });
     private long _bytes;
 
     public async ValueTask AddAsync(Received message, CancellationToken cancellation)

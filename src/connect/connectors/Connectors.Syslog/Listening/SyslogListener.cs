@@ -37,7 +37,12 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     /// <param name="isStream">TCP rather than UDP.</param>
     /// <param name="tls">Null for plain text.</param>
     /// <exception cref="ConnectException">The port cannot be bound.</exception>
-    public SyslogListener(IPEndPoint address, bool isStream, SslServerAuthenticationOptions? tls, ReceivedMessages messages, IPluginContext context)
+    public SyslogListener(
+        IPEndPoint address,
+        bool isStream,
+        SslServerAuthenticationOptions? tls,
+        ReceivedMessages messages,
+        IPluginContext context)
     {
         _messages = messages;
         _tls = tls;
@@ -71,7 +76,9 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     /// <exception cref="SocketException">The listener has ended.</exception>
     public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
 
-    /// <summary>Reports the datagrams that the system has dropped since the last call. Only Linux counts them for a socket.</summary>
+    /// <summary>
+    /// Reports the datagrams that the system has dropped since the last call. Only Linux counts them for a socket.
+    /// </summary>
     public void ReportDroppedDatagrams()
     {
         // SO_MEMINFO returns nine counters. The last one counts dropped packets.
@@ -121,7 +128,9 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         {
             var datagram = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anySender, _stopping.Token);
             await _messages.AddAsync(
-                new Received(buffer[..datagram.ReceivedBytes], FormatAddress(datagram.RemoteEndPoint), DateTimeOffset.UtcNow), _stopping.Token);
+                new Received(
+                    buffer[..datagram.ReceivedBytes], FormatAddress(datagram.RemoteEndPoint), DateTimeOffset.UtcNow),
+                _stopping.Token);
         }
     }
 
@@ -134,7 +143,8 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             {
                 TooMany(_context.Logger, FormatAddress(connection.RemoteEndPoint), MaxConnections);
                 _context.ReportDropped(
-                    $"TCP from {FormatAddress(connection.RemoteEndPoint)}", $"The connection is closed unread, because {MaxConnections} are open.");
+                    $"TCP from {FormatAddress(connection.RemoteEndPoint)}",
+                    $"The connection is closed unread, because {MaxConnections} are open.");
                 connection.Dispose();
                 continue;
             }
@@ -162,17 +172,20 @@ internal sealed partial class SyslogListener : IAsyncDisposable
                 var buffer = read.Buffer;
                 while (Framing.TryRead(ref buffer, read.IsCompleted, out var message))
                 {
-                    // Any web page can make a browser post to this port, and the lines of the body would become records.
+                    // Any web page can make a browser post to this port, and the lines of the body would become
+                    // records.
                     if (isFirstMessage && Framing.IsHttpRequestLine(message))
                     {
-                        _context.ReportDropped($"TCP from {sender}", "The connection is closed, because it begins with an HTTP request.");
+                        _context.ReportDropped(
+                            $"TCP from {sender}", "The connection is closed, because it begins with an HTTP request.");
                         return;
                     }
 
                     isFirstMessage = false;
                     if (!message.IsEmpty)
                     {
-                        await _messages.AddAsync(new Received(message.ToArray(), sender, DateTimeOffset.UtcNow), _stopping.Token);
+                        await _messages.AddAsync(
+                            new Received(message.ToArray(), sender, DateTimeOffset.UtcNow), _stopping.Token);
                     }
                 }
 
@@ -189,7 +202,8 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             Lost(_context.Logger, sender, e.GetBaseException().Message);
             if (pendingBytes > 0)
             {
-                _context.ReportDropped($"TCP from {sender}", $"The connection broke after {pendingBytes} bytes of a message.");
+                _context.ReportDropped(
+                    $"TCP from {sender}", $"The connection broke after {pendingBytes} bytes of a message.");
             }
         }
     }
@@ -217,7 +231,8 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         return address.ToString();
     }
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The connection of {Sender} is refused: there are {Most} already")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "The connection of {Sender} is refused: there are {Most} already")]
     private static partial void TooMany(ILogger log, string sender, int most);
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connection of {Sender} has ended: {Reason}")]

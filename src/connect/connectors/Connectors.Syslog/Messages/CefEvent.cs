@@ -5,7 +5,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Connectors.Syslog;
 
 /// <summary>
-/// An event in the Common Event Format of security devices: <c>CEF:0|vendor|product|version|id|name|severity|key=value key=value</c>.
+/// An event in the Common Event Format of security devices: <c>CEF:0|vendor|product|version|id|name|severity|key=value
+/// key=value</c>.
 /// </summary>
 internal sealed partial record CefEvent(
     int? Version, string Vendor, string Product, string ProductVersion, string ClassId, string Name, string Severity,

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>The data that RFC 5424 puts before the text: <c>[origin ip="10.0.0.1" software="su"][meta sequenceId="7"]</c>.</summary>
+/// <summary>
+/// The data that RFC 5424 puts before the text: <c>[origin ip="10.0.0.1" software="su"][meta sequenceId="7"]</c>.
+/// </summary>
 internal static class StructuredData
 {
     /// <param name="at">The start position; on return, the position after the data.</param>

@@ -6,7 +6,10 @@ using System.Text.Unicode;
 
 namespace Milena.Connectors.Syslog;
 
-/// <summary>Parses messages as devices really send them. RFC 3164 only describes what was seen in 2001, and few devices follow it.</summary>
+/// <summary>
+/// Parses messages as devices really send them. RFC 3164 only describes what was seen in 2001, and few devices follow
+/// it.
+/// </summary>
 /// <param name="zone">The zone of times that name none.</param>
 internal sealed partial class SyslogParser(TimeZoneInfo zone)
 {
@@ -18,7 +21,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
 
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
-    private static readonly string[] Months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+    private static readonly string[] Months =
+        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
     /// <param name="received">Gives the year if the message has none.</param>
     public SyslogMessage Parse(ReadOnlySpan<byte> bytes, DateTimeOffset received)
@@ -46,7 +50,9 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         return priority <= HighestPriority ? priority : null;
     }
 
-    /// <summary>Decodes UTF-8, or else Latin-1, which most programs without UTF-8 write and in which every byte is a character.</summary>
+    /// <summary>
+    /// Decodes UTF-8, or else Latin-1, which most programs without UTF-8 write and in which every byte is a character.
+    /// </summary>
     private static string DecodeText(ReadOnlySpan<byte> bytes)
     {
         if (bytes.StartsWith(Encoding.UTF8.Preamble))
@@ -64,7 +70,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             // A message that was cut off may end within a character.
             for (var cut = 1; cut < 4 && cut < bytes.Length; cut++)
             {
-                if (Rune.DecodeFromUtf8(bytes[^cut..], out _, out _) == OperationStatus.NeedMoreData && Utf8.IsValid(bytes[..^cut]))
+                if (Rune.DecodeFromUtf8(bytes[^cut..], out _, out _) == OperationStatus.NeedMoreData
+                    && Utf8.IsValid(bytes[..^cut]))
                 {
                     return Encoding.UTF8.GetString(bytes[..^cut]);
                 }
@@ -126,7 +133,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             position = bsd.Index + bsd.Length;
             host = FindGroup(bsd, "origin");
         }
-        else if (IsoTime().Match(raw, position) is { Success: true } iso && ParseIsoTime(iso.Groups["time"].Value) is { } isoTime)
+        else if (IsoTime().Match(raw, position) is { Success: true } iso
+            && ParseIsoTime(iso.Groups["time"].Value) is { } isoTime)
         {
             date = isoTime;
             position = iso.Index + iso.Length;
@@ -142,7 +150,13 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         var text = raw[position..].TrimStart(' ');
         if (CefEvent.TryParse(text) is { } cef)
         {
-            return new SyslogMessage(SyslogMessage.Cef, raw, text) { Date = date, Host = host, Version = cef.Version, Event = cef };
+            return new SyslogMessage(SyslogMessage.Cef, raw, text)
+            {
+                Date = date,
+                Host = host,
+                Version = cef.Version,
+                Event = cef,
+            };
         }
 
         if (!isSyslog && date is null)
@@ -175,8 +189,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             return null;
         }
 
-        // Without a year, choose the latest such day that is not in the future, allowing for fast clocks. At New Year, a message from
-        // December is from the old year.
+        // Without a year, choose the latest such day that is not in the future, allowing for fast clocks. At New Year,
+        // a message from December is from the old year.
         var hasYear = yearText.Length > 0;
         var latestYear = hasYear ? int.Parse(yearText, CultureInfo.InvariantCulture) : received.Year + 1;
         var earliestYear = hasYear ? latestYear : received.Year - 1;
@@ -213,7 +227,9 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         return hasZone ? time : ApplyZone(time.DateTime, zoneName: "");
     }
 
-    /// <param name="zoneName">The zone in the message. Names such as CET are ambiguous, so the configured zone is used for them.</param>
+    /// <param name="zoneName">
+    /// The zone in the message. Names such as CET are ambiguous, so the configured zone is used for them.
+    /// </param>
     private DateTimeOffset ApplyZone(DateTime time, string zoneName)
     {
         if (zoneName is "UTC" or "GMT" or "Z")
@@ -243,8 +259,8 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     private static partial Regex Header5424();
 
     /// <summary>
-    /// Matches a BSD time. Cisco devices put a number and their name before it, a star if the clock is not set, and a colon after it. Other devices
-    /// add the year or the zone.
+    /// Matches a BSD time. Cisco devices put a number and their name before it, a star if the clock is not set, and a
+    /// colon after it. Other devices add the year or the zone.
     /// </summary>
     [
         GeneratedRegex(
