@@ -21,7 +21,8 @@ public static class NodeModules
         new RestModule(),
         new SchedulerModule(),
         new ConnectModule(
-            "ClickHouse", "Elasticsearch", "Files", "Http", "Jdbc", "Mqtt", "MySql", "Postgres", "S3", "Salesforce", "SqlServer", "Syslog"),
+            "ClickHouse", "Elasticsearch", "Files", "Http", "Jdbc", "Mqtt", "MySql", "Postgres", "S3", "Salesforce",
+            "SqlServer", "Syslog"),
         new SqlModule(),
         new PostgresModule(),
         new MirrorsModule(),

@@ -6,7 +6,8 @@ using Milena.Host.Commands;
 using Milena.Node;
 using Milena.Operations.Modules;
 
-// SQL Server's driver needs ICU, which would slow every start. .NET loads it when this variable says so, but the driver asks the switch alone.
+// SQL Server's driver needs ICU, which would slow every start. .NET loads it when this variable says so, but the driver
+// asks the switch alone.
 if (Environment.GetEnvironmentVariable("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT")?.ToLowerInvariant() is "false" or "0")
 {
     AppContext.SetSwitch("System.Globalization.Invariant", false);
@@ -26,7 +27,8 @@ if (OperatingSystem.IsWindows())
 }
 
 // After a plus, it has the commit that the program was built from, where that is known.
-var version = typeof(Program).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
+var version =
+    typeof(Program).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
 return await new CommandList(NodeModules.All, version).RunAsync(args, new Terminal(Console.Out, Console.Error)
 {
     ReadLine = Console.IsInputRedirected || Console.IsErrorRedirected ? null : Console.ReadLine,
@@ -35,5 +37,7 @@ return await new CommandList(NodeModules.All, version).RunAsync(args, new Termin
     OpenBytes = Console.IsOutputRedirected ? Console.OpenStandardOutput : null,
 });
 
-/// <summary>ASP.NET's generator would make this class public, and it would clash with the Program of an application under test.</summary>
+/// <summary>
+/// ASP.NET's generator would make this class public, and it would clash with the Program of an application under test.
+/// </summary>
 internal static partial class Program;

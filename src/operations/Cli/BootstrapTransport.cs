@@ -7,16 +7,21 @@ namespace Milena.Cli;
 
 /// <summary>Connects to brokers over TCP, and reports when none of those that the user named can be reached.</summary>
 /// <remarks>
-/// The client itself retries, as a service must. But a user who mistyped an address, or has not started a node, wants the error at once.
+/// The client itself retries, as a service must. But a user who mistyped an address, or has not started a node, wants
+/// the error at once.
 /// </remarks>
 /// <param name="server">The brokers that the user has named.</param>
 /// <param name="security">TLS and the login of the connections.</param>
-/// <param name="failed">Completes with the reason and a remedy when all addresses have failed; never once a broker has responded.</param>
-internal sealed class BootstrapTransport(string server, SecurityOptions security, TaskCompletionSource<string> failed, WaitIndicator waiting)
+/// <param name="failed">
+/// Completes with the reason and a remedy when all addresses have failed; never once a broker has responded.
+/// </param>
+internal sealed class BootstrapTransport(
+    string server, SecurityOptions security, TaskCompletionSource<string> failed, WaitIndicator waiting)
     : ITransport
 {
     /// <summary>
-    /// Even a busy broker completes the handshake sooner. A suspended broker never does, although its machine accepts the connection.
+    /// Even a busy broker completes the handshake sooner. A suspended broker never does, although its machine accepts
+    /// the connection.
     /// </summary>
     private static readonly TimeSpan HandshakeTimeout = ResponseTimeout.FromSeconds(10);
 
@@ -28,16 +33,20 @@ internal sealed class BootstrapTransport(string server, SecurityOptions security
 
     public bool RespondsInOrder => _inner.RespondsInOrder;
 
-    /// <summary>Completes when a connection to the broker has failed other than by a timeout, which a busy broker may cause.</summary>
+    /// <summary>
+    /// Completes when a connection to the broker has failed other than by a timeout, which a busy broker may cause.
+    /// </summary>
     public Task WhenUnreachable(BrokerDescription broker) => GetFailureSignal(broker.Host, broker.Port).Task;
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
         using var waitNotice = waiting.BeginWait($"{host}:{port}");
         var waitTimeout = timeout < HandshakeTimeout ? timeout : HandshakeTimeout;
         try
         {
-            var connection = await _inner.ConnectAsync(host, port, clientId, waitTimeout, cancellation).ConfigureAwait(false);
+            var connection =
+                await _inner.ConnectAsync(host, port, clientId, waitTimeout, cancellation).ConfigureAwait(false);
             _hasConnected = true;
             return connection;
         }

@@ -8,12 +8,17 @@ using Milena.Wire;
 
 namespace Milena.Cli;
 
-/// <summary>Client settings under their Kafka names. Those that only Java's clients have are ignored, since both may share a file.</summary>
+/// <summary>
+/// Client settings under their Kafka names. Those that only Java's clients have are ignored, since both may share a
+/// file.
+/// </summary>
 internal sealed class ClientSettings
 {
     private const short AcksAll = -1;
 
-    /// <summary>The call timeout is shorter than the client's default of one minute, because a user is waiting.</summary>
+    /// <summary>
+    /// The call timeout is shorter than the client's default of one minute, because a user is waiting.
+    /// </summary>
     private static readonly ClientOptions Defaults =
         new() { ClientId = "milena-cli", CallTimeout = TimeSpan.FromSeconds(30), AllowTopicCreation = false };
 
@@ -49,7 +54,9 @@ internal sealed class ClientSettings
     /// <summary>TLS and the login, as <c>security.protocol</c> asks for them.</summary>
     public SecurityOptions Security { get; private init; }
 
-    /// <summary>Whether the settings call for a token, and have no other source of one than <c>milena login</c>.</summary>
+    /// <summary>
+    /// Whether the settings call for a token, and have no other source of one than <c>milena login</c>.
+    /// </summary>
     public bool AsksForLogin
     {
         get
@@ -88,7 +95,10 @@ internal sealed class ClientSettings
         }
     }
 
-    /// <summary>The certificates for HTTP services. Each setting may have the prefix <c>schema.registry.</c>, as in Confluent's clients.</summary>
+    /// <summary>
+    /// The certificates for HTTP services. Each setting may have the prefix <c>schema.registry.</c>, as in Confluent's
+    /// clients.
+    /// </summary>
     /// <exception cref="CommandException">A setting is not understood, or a store cannot be read.</exception>
     public CertificateStores ServiceTls
     {
@@ -97,7 +107,9 @@ internal sealed class ClientSettings
             try
             {
                 return new CertificateStores(
-                    TlsOptions.From(name => _settings.GetValueOrDefault($"schema.registry.{name}") ?? _settings.GetValueOrDefault(name)),
+                    TlsOptions.From(
+                        name => _settings.GetValueOrDefault($"schema.registry.{name}")
+                            ?? _settings.GetValueOrDefault(name)),
                     TimeProvider.System);
             }
             catch (FormatException e)
@@ -159,7 +171,8 @@ internal sealed class ClientSettings
                     null or "earliest" => OffsetReset.Earliest,
                     "latest" => OffsetReset.Latest,
                     "none" => OffsetReset.None,
-                    var other => throw new CommandException($"auto.offset.reset is earliest, latest or none, not '{other}'."),
+                    var other =>
+                        throw new CommandException($"auto.offset.reset is earliest, latest or none, not '{other}'."),
                 },
                 ReadCommitted = Find("isolation.level") == "read_committed",
                 AutoCommitInterval = GetAutoCommitInterval(defaults.AutoCommitInterval),
@@ -192,7 +205,8 @@ internal sealed class ClientSettings
         // In Kafka's tools, --config takes a topic's setting.
         if (file.Contains('=', StringComparison.Ordinal) && !File.Exists(file))
         {
-            throw new CommandException("--config takes a file with the settings of a client. For KEY=VALUE, use --set.");
+            throw new CommandException(
+                "--config takes a file with the settings of a client. For KEY=VALUE, use --set.");
         }
 
         return new(UserFiles.ReadSettings(file, warn, Known));
@@ -202,7 +216,9 @@ internal sealed class ClientSettings
     public ClientSettings With(IReadOnlyDictionary<string, string> more) =>
         new(new Dictionary<string, string>(_settings.Where(setting => !more.ContainsKey(setting.Key)).Concat(more)));
 
-    /// <summary>These settings with the saved login for the brokers, unless they name other credentials or disable its TLS.</summary>
+    /// <summary>
+    /// These settings with the saved login for the brokers, unless they name other credentials or disable its TLS.
+    /// </summary>
     public ClientSettings WithLogin(LoginStore logins, string server)
     {
         if (FindUsableLogin(logins, server) is not { } login)
@@ -259,8 +275,9 @@ internal sealed class ClientSettings
 
     public string? Find(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
-    private static ValueTask<string> RequireLoginAsync(CancellationToken cancellation) => throw new LoginRefusedException(
-        "There is no login for these brokers. Run 'milena login' with the same options, or set sasl.oauthbearer.token.endpoint.url.");
+    private static ValueTask<string> RequireLoginAsync(CancellationToken cancellation) =>
+        throw new LoginRefusedException(
+            "There is no login for these brokers. Run 'milena login' with the same options, or set sasl.oauthbearer.token.endpoint.url.");
 
     private SavedLogin? FindUsableLogin(LoginStore logins, string server)
     {
@@ -326,5 +343,6 @@ internal sealed class ClientSettings
         return number;
     }
 
-    private TimeSpan GetDuration(string key, TimeSpan defaultValue) => TimeSpan.FromMilliseconds(GetNumber(key, (long)defaultValue.TotalMilliseconds));
+    private TimeSpan GetDuration(string key, TimeSpan defaultValue) =>
+        TimeSpan.FromMilliseconds(GetNumber(key, (long)defaultValue.TotalMilliseconds));
 }

@@ -3,7 +3,9 @@ using Milena.Cli.Services;
 
 namespace Milena.Cli;
 
-/// <summary>A command that works on a cluster, or on a service beside it. It has the options that all of them share.</summary>
+/// <summary>
+/// A command that works on a cluster, or on a service beside it. It has the options that all of them share.
+/// </summary>
 internal sealed class ClusterCommand : Command
 {
     private readonly Func<Session, Task<int>> _work;
@@ -12,7 +14,8 @@ internal sealed class ClusterCommand : Command
     /// <param name="work">Returns the program's exit code.</param>
     /// <param name="notes">The help text after the summary: examples and warnings.</param>
     /// <param name="service">The HTTP service that the command calls; null for the brokers.</param>
-    public ClusterCommand(string name, string summary, Func<Session, Task<int>> work, string? notes = null, Service? service = null)
+    public ClusterCommand(
+        string name, string summary, Func<Session, Task<int>> work, string? notes = null, Service? service = null)
         : base(name, summary)
     {
         _work = work;
@@ -25,7 +28,8 @@ internal sealed class ClusterCommand : Command
     }
 
     /// <summary>As above, for work that succeeds or throws.</summary>
-    public ClusterCommand(string name, string summary, Func<Session, Task> work, string? notes = null, Service? service = null)
+    public ClusterCommand(
+        string name, string summary, Func<Session, Task> work, string? notes = null, Service? service = null)
         : this(name, summary, WithSuccessExitCode(work), notes, service)
     {
     }

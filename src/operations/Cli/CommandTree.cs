@@ -20,8 +20,13 @@ using Milena.Model;
 
 namespace Milena.Cli;
 
-/// <summary>All commands except the one that starts a node: the cluster commands, which are created here, and those that the program adds.</summary>
-/// <param name="commands">If one name is a prefix of another, such as <c>sql</c> and <c>sql test</c>, the longer name must come first.</param>
+/// <summary>
+/// All commands except the one that starts a node: the cluster commands, which are created here, and those that the
+/// program adds.
+/// </summary>
+/// <param name="commands">
+/// If one name is a prefix of another, such as <c>sql</c> and <c>sql test</c>, the longer name must come first.
+/// </param>
 /// <param name="start">What the program does without a command.</param>
 public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? start = null)
 {
@@ -30,7 +35,11 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     /// <summary>What shells call for <see cref="CompletionCommand"/>.</summary>
     internal const string Complete = "complete";
 
-    internal static readonly ParserConfiguration Parsing = new() { ResponseFileTokenReplacer = null, EnablePosixBundling = false };
+    internal static readonly ParserConfiguration Parsing = new()
+    {
+        ResponseFileTokenReplacer = null,
+        EnablePosixBundling = false,
+    };
 
     /// <summary>A group's commands are created on demand, because most runs need only one group.</summary>
     private static readonly CommandGroup[] Groups =
@@ -111,7 +120,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
         catch (ClientException e)
         {
-            var isUnreachable = e.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed;
+            var isUnreachable =
+                e.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed;
             var exitCode = isUnreachable ? ExitCodes.Unreachable : ExitCodes.Failure;
             return ReportFailure(terminal, ErrorText.Of(e), exitCode);
         }
@@ -128,7 +138,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
     private static int ReportFailure(Terminal terminal, string message, int exitCode)
     {
-        foreach (var line in message.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        foreach (var line in message.Split(
+            '\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             terminal.Errors.WriteLine($"{Program}: {SafeText.Line(line)}");
         }
@@ -145,7 +156,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     private static (string Name, string Summary) ToHelpRow(ICommand command) => (command.Name, command.Summary);
 
     private static IEnumerable<(string Name, string Summary)> ListSubcommands(CommandGroup group) =>
-        group.Create().Subcommands.Where(command => !command.Hidden).Select(command => ($"{group.Name} {command.Name}", command.Description ?? ""));
+        group.Create().Subcommands.Where(command => !command.Hidden)
+            .Select(command => ($"{group.Name} {command.Name}", command.Description ?? ""));
 
     private static string FormatCommandList(IEnumerable<(string Name, string Summary)> commands)
     {
@@ -205,7 +217,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         {
             var subcommands = group is null ? [] : ListSubcommands(group);
             var list = FormatCommandList(subcommands.Concat(addedSubcommands.Select(ToHelpRow)));
-            return PrintAndSucceed(terminal, $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}{list}");
+            return PrintAndSucceed(
+                terminal, $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}{list}");
         }
 
         if (arguments.Count == 1)
@@ -213,7 +226,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
             throw new CommandException($"A command is missing behind '{first}'. Try: {Program} {first} --help");
         }
 
-        throw new CommandException($"'{first} {arguments[1]}' is no command.{SuggestCommand(arguments)} Try: {Program} {first} --help");
+        throw new CommandException(
+            $"'{first} {arguments[1]}' is no command.{SuggestCommand(arguments)} Try: {Program} {first} --help");
     }
 
     private static async Task<int> RunClusterCommandAsync(ClusterCommand command, ParseResult parsed, Terminal terminal)
@@ -233,7 +247,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         throw new CommandException(await session.Unreachable.ConfigureAwait(false), ExitCodes.Unreachable);
     }
 
-    private string SuggestCommand(IReadOnlyList<string> arguments) => new CommandHints(Helps.Select(command => command.Name).Append("help")).For(arguments);
+    private string SuggestCommand(IReadOnlyList<string> arguments) =>
+        new CommandHints(Helps.Select(command => command.Name).Append("help")).For(arguments);
 
     private string ListCompletions(string line)
     {
@@ -253,7 +268,8 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         suggestion.Meaning.Length > 0 ? $"{suggestion.Text}\t{suggestion.Meaning}" : suggestion.Text;
 
     /// <summary>Whether the program adds commands to this group.</summary>
-    private bool HasAddedCommands(CommandGroup group) => StandaloneCommands.Any(command => command.Name.Split(' ')[0] == group.Name);
+    private bool HasAddedCommands(CommandGroup group) =>
+        StandaloneCommands.Any(command => command.Name.Split(' ')[0] == group.Name);
 
     /// <param name="Name">The first word of its commands.</param>
     private sealed record CommandGroup(string Name, string Summary, Func<Command> Create);

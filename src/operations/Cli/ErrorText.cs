@@ -33,7 +33,9 @@ internal static class ErrorText
     /// <summary><c>1 broker</c>, <c>2 brokers</c>.</summary>
     public static string Count(long number, string what) => $"{number} {what}{(number == 1 ? "" : "s")}";
 
-    /// <summary>The client's message names its C# option. Users of commands know that setting by its Kafka name.</summary>
+    /// <summary>
+    /// The client's message names its C# option. Users of commands know that setting by its Kafka name.
+    /// </summary>
     private static string ExplainMessageTooLarge(string message)
     {
         const string appendLimit = $"the producer's {nameof(ProducerOptions.MaxRequestBytes)}";
@@ -56,14 +58,16 @@ internal static class ErrorText
     /// <summary>An explanation of an error code; null if the code's name is clear enough.</summary>
     private static string? ExplainErrorCode(ErrorCode code) => code switch
     {
-        ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => "there is none. 'milena topic list' shows what there is",
+        ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId =>
+            "there is none. 'milena topic list' shows what there is",
         ErrorCode.GroupIdNotFound => "there is none. 'milena group list' shows what there is",
         ErrorCode.TransactionalIdNotFound => "there is none. 'milena transaction list' shows what there is",
         ErrorCode.NonEmptyGroup => "it has members. Stop its consumers first",
         ErrorCode.GroupSubscribedToTopic => "its members read the topic. Stop its consumers first",
         ErrorCode.LogDirNotFound => "the broker has no such directory. 'milena partition directories' shows them",
         ErrorCode.UnsupportedVersion => "this cluster cannot do that",
-        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed => "you may not do that",
+        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed
+            or ErrorCode.ClusterAuthorizationFailed => "you may not do that",
         ErrorCode.NotController or ErrorCode.LeaderNotAvailable or ErrorCode.CoordinatorNotAvailable =>
             "the cluster has no leader for it at the moment. Try again",
         _ => null,

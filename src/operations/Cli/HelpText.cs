@@ -12,8 +12,10 @@ internal static partial class HelpText
     public static string Of(ClusterCommand command)
     {
         var arguments = string.Concat(command.Arguments.Select(argument => $" {FormatUsage(argument)}"));
-        var ownOptions = command.Options.Where(option => !option.Hidden && !command.Shared.All.Contains(option)).ToList();
-        var rows = command.Arguments.Where(argument => argument.Description is not null).Select(argument => (argument.Name, argument.Description))
+        var ownOptions = command.Options.Where(option => !option.Hidden && !command.Shared.All.Contains(option))
+            .ToList();
+        var rows = command.Arguments.Where(argument => argument.Description is not null)
+            .Select(argument => (argument.Name, argument.Description))
             .Concat(ownOptions.Select(ToHelpRow)).Concat(command.Shared.All.Select(ToHelpRow)).ToList();
         var width = rows.Max(row => row.Name.Length);
         var notes = command.Notes is null ? "" : $" {command.Notes}";
@@ -23,7 +25,8 @@ internal static partial class HelpText
         [
             $"usage: {CommandTree.Program} {NameOf(command)}{arguments} [options]",
             $"{char.ToUpperInvariant(command.Description![0])}{command.Description[1..]}.{notes}",
-            string.Join(Environment.NewLine, rows.Select(row => $"{Indent}{row.Name.PadRight(width)}  {row.Description}")),
+            string.Join(
+                Environment.NewLine, rows.Select(row => $"{Indent}{row.Name.PadRight(width)}  {row.Description}")),
             "Exit code: 0 it is done, 1 it is refused or the result is negative, 2 the arguments are wrong, 3 "
                 + $"{unreachable}.",
         ];
@@ -32,7 +35,9 @@ internal static partial class HelpText
 
     /// <summary>The words that choose a command, such as <c>topic list</c>.</summary>
     public static string NameOf(Command command) =>
-        command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? $"{NameOf(parent)} {command.Name}" : command.Name;
+        command.Parents.OfType<Command>().FirstOrDefault() is { } parent
+            ? $"{NameOf(parent)} {command.Name}"
+            : command.Name;
 
     /// <summary>The first mistake in what the user has typed, as a sentence; null where there is none.</summary>
     public static string? FirstErrorIn(ParseResult parsed)
@@ -53,22 +58,27 @@ internal static partial class HelpText
     private static string DescribeUnknownOption(string name, Command command)
     {
         // Kafka's tools have --topic and --group where these commands take the name alone.
-        if (command.Arguments.FirstOrDefault(argument => $"--{argument.Name}".Equals(name, StringComparison.OrdinalIgnoreCase)) is { } positional)
+        if (command.Arguments.FirstOrDefault(
+            argument => $"--{argument.Name}".Equals(name, StringComparison.OrdinalIgnoreCase)) is { } positional)
         {
             return $"Unknown option '{name}'. Give {positional.Name} without an option.";
         }
 
-        var options = command.Options.Where(option => !option.Hidden).SelectMany(option => option.Aliases.Append(option.Name));
+        var options = command.Options.Where(option => !option.Hidden)
+            .SelectMany(option => option.Aliases.Append(option.Name));
         return $"Unknown option '{name}'.{Hints.For(name, options.Append("--help"))}";
     }
 
     private static string DescribeParseError(ParseError error) => error switch
     {
-        { SymbolResult: ArgumentResult { Tokens: [], Argument: var argument, Parent: CommandResult } } => $"{argument.Name} is missing.",
-        _ when Unmatched().Match(error.Message) is { Success: true } match => $"'{match.Groups[1].Value}' is not expected.",
+        { SymbolResult: ArgumentResult { Tokens: [], Argument: var argument, Parent: CommandResult } } =>
+            $"{argument.Name} is missing.",
+        _ when Unmatched().Match(error.Message) is { Success: true } match =>
+            $"'{match.Groups[1].Value}' is not expected.",
         _ when Unreadable().Match(error.Message) is { Success: true } match =>
             $"{match.Groups["name"].Value} cannot be '{match.Groups["value"].Value}'.",
-        _ when Valueless().Match(error.Message) is { Success: true } match => $"The option {match.Groups[1].Value} needs a value.",
+        _ when Valueless().Match(error.Message) is { Success: true } match =>
+            $"The option {match.Groups[1].Value} needs a value.",
         _ => error.Message.ReplaceLineEndings(" ").Replace("\t", "", StringComparison.Ordinal),
     };
 
@@ -89,7 +99,8 @@ internal static partial class HelpText
     [GeneratedRegex("^Unrecognized command or argument '(.*)'", RegexOptions.Singleline)]
     private static partial Regex Unmatched();
 
-    [GeneratedRegex("^Cannot parse argument '(?<value>.*)' for (?:option|command) '(?<name>[^']*)'", RegexOptions.Singleline)]
+    [GeneratedRegex(
+        "^Cannot parse argument '(?<value>.*)' for (?:option|command) '(?<name>[^']*)'", RegexOptions.Singleline)]
     private static partial Regex Unreadable();
 
     [GeneratedRegex("^Required argument missing for option: '([^']*)'")]

@@ -13,7 +13,8 @@ internal static class Options
 
     public static Option<bool> DryRun() => new("--dry-run") { Description = "check everything, and change nothing" };
 
-    public static Argument<string[]> Topics() => new Argument<string[]>("TOPIC") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Topics);
+    public static Argument<string[]> Topics() =>
+        new Argument<string[]>("TOPIC") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Topics);
 
     public static Argument<string> Topic() => new Argument<string>("TOPIC").Completing(ClusterNames.Topics);
 
@@ -44,27 +45,33 @@ internal static class Options
     public static void OneOf(this Option option, params string[] choices)
     {
         option.CompletionSources.Add(choices);
-        option.Validators.Add(result => RejectInvalidValue(result, option.Name, choices, value => !choices.Contains(value)));
+        option.Validators.Add(
+            result => RejectInvalidValue(result, option.Name, choices, value => !choices.Contains(value)));
     }
 
     /// <inheritdoc cref="OneOf(Option, string[])"/>
     public static void OneOf(this Argument argument, params string[] choices)
     {
         argument.CompletionSources.Add(choices);
-        argument.Validators.Add(result => RejectInvalidValue(result, argument.Name, choices, value => !choices.Contains(value)));
+        argument.Validators.Add(
+            result => RejectInvalidValue(result, argument.Name, choices, value => !choices.Contains(value)));
     }
 
-    /// <summary>Completes these values, and refuses a near miss of one. Case does not count, and a server may know more values.</summary>
+    /// <summary>
+    /// Completes these values, and refuses a near miss of one. Case does not count, and a server may know more values.
+    /// </summary>
     public static void UsuallyOneOf(this Option option, params string[] choices)
     {
         option.CompletionSources.Add(choices);
         option.Validators.Add(result => RejectInvalidValue(
             result, option.Name, choices,
-            value => !choices.Contains(value, StringComparer.OrdinalIgnoreCase) && Spelling.Nearest(value, choices) is not null));
+            value => !choices.Contains(value, StringComparer.OrdinalIgnoreCase)
+                && Spelling.Nearest(value, choices) is not null));
     }
 
     /// <summary>Adds names from the cluster to the shell completion of an argument.</summary>
-    public static Argument<T> Completing<T>(this Argument<T> argument, Func<CompletionContext, IEnumerable<string>> names)
+    public static Argument<T> Completing<T>(
+        this Argument<T> argument, Func<CompletionContext, IEnumerable<string>> names)
     {
         argument.CompletionSources.Add(names);
         return argument;
@@ -77,11 +84,13 @@ internal static class Options
         return option;
     }
 
-    private static void RejectInvalidValue(SymbolResult result, string name, string[] choices, Func<string, bool> isInvalid)
+    private static void RejectInvalidValue(
+        SymbolResult result, string name, string[] choices, Func<string, bool> isInvalid)
     {
         if (result.Tokens.Select(token => token.Value).FirstOrDefault(isInvalid) is { } value)
         {
-            result.AddError($"{name} is {string.Join(", ", choices[..^1])} or {choices[^1]}, not '{value}'.{Hints.For(value, choices)}");
+            result.AddError(
+                $"{name} is {string.Join(", ", choices[..^1])} or {choices[^1]}, not '{value}'.{Hints.For(value, choices)}");
         }
     }
 }

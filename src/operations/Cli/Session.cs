@@ -8,7 +8,9 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Cli;
 
-/// <summary>One run of a <see cref="ClusterCommand"/>: what the user has typed, the cluster, and where results go.</summary>
+/// <summary>
+/// One run of a <see cref="ClusterCommand"/>: what the user has typed, the cluster, and where results go.
+/// </summary>
 internal sealed class Session : IAsyncDisposable
 {
     private readonly ParseResult _parsed;
@@ -18,7 +20,8 @@ internal sealed class Session : IAsyncDisposable
     private readonly Lazy<MilenaClient> _client;
     private readonly Lazy<ServiceClient> _http;
     private readonly SharedOptions _shared;
-    private readonly TaskCompletionSource<string> _unreachable = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _unreachable =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
     private BootstrapTransport? _transport;
 
     public Session(ParseResult parsed, SharedOptions shared, Terminal terminal)
@@ -55,14 +58,18 @@ internal sealed class Session : IAsyncDisposable
     public ServiceClient Http => _http.Value;
 
     /// <summary>
-    /// Completes with the reason and a remedy when none of the brokers that the user has named can be reached, and no other has responded before.
+    /// Completes with the reason and a remedy when none of the brokers that the user has named can be reached, and no
+    /// other has responded before.
     /// </summary>
     public Task<string> Unreachable => _unreachable.Task;
 
     /// <summary>The brokers that the user has named.</summary>
     public string Server => Get(_shared.Server) ?? GetDefaultServer(Settings);
 
-    /// <summary>Cancelled when the user presses Ctrl+C. Read-only commands need not use it: the signal then just ends the process.</summary>
+    /// <summary>
+    /// Cancelled when the user presses Ctrl+C. Read-only commands need not use it: the signal then just ends the
+    /// process.
+    /// </summary>
     public CancellationToken Stopped
     {
         get
@@ -116,7 +123,8 @@ internal sealed class Session : IAsyncDisposable
         Output.Flush();
         if (_client.IsValueCreated)
         {
-            // Do not wait for the connections to close: commands have already awaited their records, and the program ends now.
+            // Do not wait for the connections to close: commands have already awaited their records, and the program
+            // ends now.
             _ = Task.Run(async () => await _client.Value.DisposeAsync().ConfigureAwait(false));
         }
 
@@ -174,7 +182,8 @@ internal sealed class Session : IAsyncDisposable
                 return MilenaClient.Connect(Server, Settings.Client);
             }
 
-            // Pass the transport explicitly. Letting the client choose would load Akka, which takes longer than most commands.
+            // Pass the transport explicitly. Letting the client choose would load Akka, which takes longer than most
+            // commands.
             _transport = new BootstrapTransport(Server, Settings.Security, _unreachable, new WaitIndicator(Terminal));
             return MilenaClient.Connect(_transport, Server, Settings.Client);
         }

@@ -2,13 +2,17 @@ using System.Globalization;
 
 namespace Milena.Cli;
 
-/// <summary>Times as users type them: <c>2026-12-24T18:00Z</c>, or how long ago: <c>90s</c>, <c>30m</c>, <c>2h</c>, <c>7d</c>.</summary>
+/// <summary>
+/// Times as users type them: <c>2026-12-24T18:00Z</c>, or how long ago: <c>90s</c>, <c>30m</c>, <c>2h</c>, <c>7d</c>.
+/// </summary>
 internal static class TimeText
 {
     public static bool TryParse(string text, DateTimeOffset now, out DateTimeOffset time)
     {
         time = default;
-        if (text.Length > 1 && int.TryParse(text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var amount))
+        if (text.Length > 1
+            && int.TryParse(
+                text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var amount))
         {
             TimeSpan? unit = text[^1] switch
             {

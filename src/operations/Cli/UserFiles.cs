@@ -10,7 +10,9 @@ internal static class UserFiles
 {
     /// <summary>Where commands keep what belongs to the user. It may not exist yet.</summary>
     public static string DataFolder => Path.Combine(
-        Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify), "milena");
+        Environment.GetFolderPath(
+            Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
+        "milena");
 
     /// <summary>Reads a file in Unicode, or in the code page that is guessed.</summary>
     /// <param name="tell">Receives a line about the guess.</param>
@@ -18,7 +20,9 @@ internal static class UserFiles
     public static string ReadText(string file, Comments comments, Action<string> tell) =>
         Read(file, bytes => TextFile.Decode(bytes, comments, PrefixWithFileName(file, tell)));
 
-    /// <summary>Reads a <c>.properties</c> file that may have passwords. Of a key that stands twice, the last value counts.</summary>
+    /// <summary>
+    /// Reads a <c>.properties</c> file that may have passwords. Of a key that stands twice, the last value counts.
+    /// </summary>
     /// <inheritdoc cref="ReadText"/>
     /// <param name="known">Other keys get a warning; null if the caller checks them.</param>
     public static Dictionary<string, string> ReadSettings(string file, Action<string> tell, KnownKeys? known = null)
@@ -38,7 +42,9 @@ internal static class UserFiles
 
     /// <exception cref="FormatException">An escape is invalid.</exception>
     public static Dictionary<string, string> ParseProperties(string properties) =>
-        JavaProperties.Parse(properties).GroupBy(pair => pair.Key).ToDictionary(key => key.Key, key => key.Last().Value);
+        JavaProperties.Parse(properties)
+            .GroupBy(pair => pair.Key)
+            .ToDictionary(key => key.Key, key => key.Last().Value);
 
     /// <exception cref="CommandException">The file cannot be read, or <paramref name="parse"/> refuses it.</exception>
     public static T Read<T>(string file, Func<byte[], T> parse)
@@ -47,13 +53,16 @@ internal static class UserFiles
         {
             return parse(File.ReadAllBytes(file));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException or EncodingException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException
+                or EncodingException)
         {
             throw new CommandException($"The file {file} cannot be read: {e.Message}");
         }
     }
 
-    public static Action<string> PrefixWithFileName(string file, Action<string> tell) => notice => tell($"milena: {file}: {notice}");
+    public static Action<string> PrefixWithFileName(string file, Action<string> tell) =>
+        notice => tell($"milena: {file}: {notice}");
 
     /// <summary>Opens standard input. The stream can seek if a shell on Unix has redirected a file to it.</summary>
     public static Stream OpenInput()

@@ -8,7 +8,9 @@ using Milena.Model;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>The contents of a backup. The manifest is written last, so it is missing or outdated after an interrupted backup.</summary>
+/// <summary>
+/// The contents of a backup. The manifest is written last, so it is missing or outdated after an interrupted backup.
+/// </summary>
 /// <param name="Cluster">The id of the source cluster; null if the cluster has none.</param>
 /// <param name="Time">When the newest run began.</param>
 /// <param name="Rules">The access rules (ACLs).</param>
@@ -29,7 +31,10 @@ public sealed record BackupManifest(
 
     private const int FirstFormat = 1;
 
-    /// <summary>Written only if a file needs it. Releases up to 0.4.0 reject it, where they would otherwise lose track of those files.</summary>
+    /// <summary>
+    /// Written only if a file needs it. Releases up to 0.4.0 reject it, where they would otherwise lose track of those
+    /// files.
+    /// </summary>
     private const int FormatWithHashedFolders = 2;
 
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
@@ -75,7 +80,8 @@ public sealed record BackupManifest(
 
             return manifest;
         }
-        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (Exception e)
+            when (e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             throw new BackupException($"{path} is damaged: {e.Message}", e);
         }
@@ -88,39 +94,54 @@ public sealed record BackupManifest(
         var files = Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Files);
         var format = files.Any(file => file.HasHashedFolder) ? FormatWithHashedFolders : FirstFormat;
         return store.ReplaceManifestAsync(
-            Encoding.UTF8.GetBytes($$"""{"format":{{format}},"sha256":"{{ComputeSha256(text)}}","backup":{{text}}}{{"\n"}}"""), cancellation);
+            Encoding.UTF8.GetBytes(
+                $$"""{"format":{{format}},"sha256":"{{ComputeSha256(text)}}","backup":{{text}}}{{"\n"}}"""),
+            cancellation);
     }
 
-    private static string ComputeSha256(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+    private static string ComputeSha256(string text) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 }
 
 /// <param name="Time">The start of the last run that read this topic.</param>
 /// <param name="Settings">The topic's own settings.</param>
 /// <param name="Partitions">Ordered by number, from 0.</param>
 public sealed record BackupTopic(
-    string Name, Guid Id, DateTimeOffset Time, int Replicas, IReadOnlyDictionary<string, string> Settings, IReadOnlyList<BackupPartition> Partitions)
+    string Name,
+    Guid Id,
+    DateTimeOffset Time,
+    int Replicas,
+    IReadOnlyDictionary<string, string> Settings,
+    IReadOnlyList<BackupPartition> Partitions)
 {
     internal IEnumerable<string> Files =>
-        Partitions.SelectMany((partition, number) => partition.Files.Select(file => BackupPaths.PathOf(Name, number, file)));
+        Partitions.SelectMany(
+            (partition, number) => partition.Files.Select(file => BackupPaths.PathOf(Name, number, file)));
 }
 
 /// <param name="End">The offset that the next run begins at. All committed records before it are in the files.</param>
 /// <param name="Files">In the order of their offsets; mostly one for each run that found records.</param>
 /// <param name="Groups">The committed offsets by consumer group. None is greater than <paramref name="End"/>.</param>
-/// <param name="ShareGroups">The start offsets by share group: all earlier records are processed. Older backups have none.</param>
+/// <param name="ShareGroups">
+/// The start offsets by share group: all earlier records are processed. Older backups have none.
+/// </param>
 public sealed record BackupPartition(
     long End,
     IReadOnlyList<BackupFile> Files,
     IReadOnlyDictionary<string, BackupOffset> Groups,
     IReadOnlyDictionary<string, long>? ShareGroups = null)
 {
-    /// <summary>The log start offset at the last run. The files may have earlier records. Older backups have none.</summary>
+    /// <summary>
+    /// The log start offset at the last run. The files may have earlier records. Older backups have none.
+    /// </summary>
     public long? Start { get; init; }
 
     /// <summary>The offsets of both consumer groups and share groups.</summary>
     internal IEnumerable<GroupPlace> Places =>
         Groups.Select(group => new GroupPlace(group.Key, false, group.Value.Offset, group.Value.Note))
-            .Concat((ShareGroups ?? new Dictionary<string, long>()).Select(group => new GroupPlace(group.Key, true, group.Value, "")));
+            .Concat(
+                (ShareGroups ?? new Dictionary<string, long>())
+                    .Select(group => new GroupPlace(group.Key, true, group.Value, "")));
 
     [JsonIgnore]
     public long Records => Files.Sum(file => file.Records);
@@ -128,12 +149,14 @@ public sealed record BackupPartition(
 
 /// <param name="First">The offset that the file is named after: none of its records has a lower one.</param>
 /// <param name="Copy">
-/// Distinguishes files with the same first offset. In a folder, how often the topic was copied again from its start; in a
-/// bucket, the number of the run.
+/// Distinguishes files with the same first offset. In a folder, how often the topic was copied again from its start; in
+/// a bucket, the number of the run.
 /// </param>
 public sealed record BackupFile(long First, long Records, long Bytes, string Sha256, int Copy = 0)
 {
-    /// <summary>Whether the name of its folder has a hash, because the topic's name alone would not work on every system.</summary>
+    /// <summary>
+    /// Whether the name of its folder has a hash, because the topic's name alone would not work on every system.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasHashedFolder { get; init; }
 }

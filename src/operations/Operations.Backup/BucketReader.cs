@@ -2,13 +2,17 @@ using Milena.ObjectStorage;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>Reads an object sequentially with one request per piece, so that a broken connection repeats only one piece.</summary>
+/// <summary>
+/// Reads an object sequentially with one request per piece, so that a broken connection repeats only one piece.
+/// </summary>
 /// <param name="length">The expected length in bytes.</param>
 internal sealed class BucketReader(Bucket bucket, string name, long length) : Stream
 {
     private const int PieceBytes = 4 << 20;
 
-    /// <summary>Attempts for a piece whose response breaks off. The bucket client retries only until a response begins.</summary>
+    /// <summary>
+    /// Attempts for a piece whose response breaks off. The bucket client retries only until a response begins.
+    /// </summary>
     private const int MaxAttempts = 5;
 
     /// <summary>One byte larger than a small object, so that the first response already shows the end.</summary>
@@ -26,7 +30,11 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
 
     public override long Length => throw new NotSupportedException();
 
-    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
+    public override long Position
+    {
+        get => throw new NotSupportedException(); set =>
+        throw new NotSupportedException();
+    }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -66,7 +74,8 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
             {
                 return await bucket.ReadAsync(name, _position, _piece, cancellation).ConfigureAwait(false);
             }
-            catch (IOException e) when (attempt < MaxAttempts && e.InnerException is IOException or HttpRequestException)
+            catch (IOException e)
+                when (attempt < MaxAttempts && e.InnerException is IOException or HttpRequestException)
             {
                 await Task.Delay(TimeSpan.FromSeconds(attempt), cancellation).ConfigureAwait(false);
             }

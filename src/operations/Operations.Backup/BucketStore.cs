@@ -5,8 +5,9 @@ namespace Milena.Operations.Backup;
 
 /// <summary>A backup in a bucket.</summary>
 /// <remarks>
-/// A bucket has no locks. So each run writes its own files, and replaces the manifest only if it is unchanged since the run began: of two concurrent
-/// runs, the first to finish wins. The next successful run deletes the files of failed runs.
+/// A bucket has no locks. So each run writes its own files, and replaces the manifest only if it is unchanged since the
+/// run began: of two concurrent runs, the first to finish wins. The next successful run deletes the files of failed
+/// runs.
 /// </remarks>
 /// <param name="name">The address that the user has typed.</param>
 public sealed partial class BucketStore(Bucket bucket, string name) : IBackupStore
@@ -42,7 +43,8 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
 
     public Stream OpenRead(string file, long bytes) => new BucketReader(bucket, file, bytes);
 
-    public async Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation)
+    public async Task<IReadOnlyCollection<string>> FindLeftoversAsync(
+        IReadOnlySet<string> current, CancellationToken cancellation)
     {
         var objects = await bucket.ListAsync("", () => { }, cancellation).ConfigureAwait(false);
         var files = objects.Select(listedObject => listedObject.Name);
@@ -54,7 +56,8 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
     public void Dispose() => bucket.Dispose();
 
     /// <summary>
-    /// Matches only the names that backup runs write to buckets, so that nothing else is deleted. Subfolders may hold other backups.
+    /// Matches only the names that backup runs write to buckets, so that nothing else is deleted. Subfolders may hold
+    /// other backups.
     /// </summary>
     [GeneratedRegex(@"^[^/]+-\d+/\d{20}\.\d+\.log$")]
     private static partial Regex OfRun();
@@ -69,7 +72,8 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
 
     private sealed class FileOfBucket(ObjectUpload upload) : IBackupFile
     {
-        public Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation) => upload.WriteAsync(bytes, cancellation).AsTask();
+        public Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation) =>
+            upload.WriteAsync(bytes, cancellation).AsTask();
 
         public Task CompleteAsync(CancellationToken cancellation) => upload.CompleteAsync(cancellation);
 

@@ -10,10 +10,13 @@ using GroupOffsets = System.Collections.Generic.IReadOnlyDictionary<
 
 namespace Milena.Operations.Backup;
 
-/// <summary>Copies a cluster's topics, the offsets of their consumer groups, and its access rules and quotas into a folder or a bucket.</summary>
+/// <summary>
+/// Copies a cluster's topics, the offsets of their consumer groups, and its access rules and quotas into a folder or a
+/// bucket.
+/// </summary>
 /// <remarks>
-/// The order is: read group offsets, read end offsets, copy the records up to those end offsets. So the backup has everything that a group wrote
-/// before it committed. After a restore, a group may read records again, but skips none.
+/// The order is: read group offsets, read end offsets, copy the records up to those end offsets. So the backup has
+/// everything that a group wrote before it committed. After a restore, a group may read records again, but skips none.
 /// </remarks>
 public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 {
@@ -23,7 +26,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <summary>How many partitions are copied at a time: each needs a file, and memory for a batch.</summary>
     private const int PartitionsAtOnce = 16;
 
-    /// <summary>How many files are completed at a time. In a bucket, each needs a request that uploads the rest of the file.</summary>
+    /// <summary>
+    /// How many files are completed at a time. In a bucket, each needs a request that uploads the rest of the file.
+    /// </summary>
     private const int FilesAtOnce = 4;
 
     /// <summary>The type of share groups, whose offsets are read with a different request.</summary>
@@ -61,11 +66,13 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         _skippedOffsets = 0;
         var savedTopics = (previous?.Topics ?? []).ToDictionary(topic => topic.Name);
         var rejected = new Dictionary<string, string>();
-        var ranges = await PlanRangesAsync(isWanted, savedTopics, missing, rejected, cancellation).ConfigureAwait(false);
+        var ranges =
+            await PlanRangesAsync(isWanted, savedTopics, missing, rejected, cancellation).ConfigureAwait(false);
         var (records, replacedFiles) = await CopyTopicsAsync(ranges, savedTopics, time, missing, progress, cancellation)
             .ConfigureAwait(false);
 
-        var manifest = await BuildManifestAsync(cluster.Id, time, savedTopics, previous, missing, cancellation).ConfigureAwait(false);
+        var manifest = await BuildManifestAsync(cluster.Id, time, savedTopics, previous, missing, cancellation)
+            .ConfigureAwait(false);
         var leftovers = await store.FindLeftoversAsync(manifest.Files.ToHashSet(), cancellation).ConfigureAwait(false);
         var unusedFiles = replacedFiles.Union(leftovers).ToList();
         await manifest.WriteAsync(store, cancellation).ConfigureAwait(false);
@@ -80,10 +87,15 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
 
         var topicCount = ranges.Select(range => range.Topic.Name).Distinct().Count();
-        return new BackupResult(manifest, topicCount, records, [.. missing, .. notes]) { SkippedOffsets = _skippedOffsets };
+        return new BackupResult(manifest, topicCount, records, [.. missing, .. notes])
+        {
+            SkippedOffsets = _skippedOffsets,
+        };
     }
 
-    /// <param name="savedTopics">The topics of the backup. Each topic that is copied completely gets a new entry.</param>
+    /// <param name="savedTopics">
+    /// The topics of the backup. Each topic that is copied completely gets a new entry.
+    /// </param>
     /// <returns>The number of copied records, and the files of earlier runs that this run replaces.</returns>
     private async Task<(long Records, List<string> ReplacedFiles)> CopyTopicsAsync(
         List<CopyRange> ranges,
@@ -102,7 +114,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             var partitions = new List<BackupPartition>();
             foreach (var chunk in topic.OrderBy(range => range.Partition).Chunk(PartitionsAtOnce))
             {
-                var copied = await CopyUnlessDeletedAsync(chunk, missing, ReportProgress, cancellation).ConfigureAwait(false);
+                var copied =
+                    await CopyUnlessDeletedAsync(chunk, missing, ReportProgress, cancellation).ConfigureAwait(false);
                 if (copied is null)
                 {
                     break;
@@ -119,7 +132,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             var savedTopic = savedTopics.GetValueOrDefault(topic.Key);
             if (partitions.Count < topic.Count())
             {
-                var outcome = savedTopic is null ? "it is not in the backup" : "the backup has what earlier runs have copied";
+                var outcome = savedTopic is null
+                    ? "it is not in the backup"
+                    : "the backup has what earlier runs have copied";
                 missing.Add($"The topic '{topic.Key}' was deleted while it was copied: {outcome}.");
                 continue;
             }
@@ -131,7 +146,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             }
 
             var replicas = first.Topic.Partitions.Max(partition => partition.Replicas.Count);
-            savedTopics[topic.Key] = new BackupTopic(topic.Key, first.Topic.Id, time, replicas, first.Settings, partitions);
+            savedTopics[topic.Key] = new BackupTopic(
+                topic.Key, first.Topic.Id, time, replicas, first.Settings, partitions);
         }
 
         return (records, replacedFiles);
@@ -155,7 +171,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         List<string> missing,
         CancellationToken cancellation)
     {
-        var rules = await ReadWithFallbackAsync("ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], previous?.Rules, missing)
+        var rules = await ReadWithFallbackAsync(
+            "ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], previous?.Rules, missing)
             .ConfigureAwait(false);
         var quotas = await ReadWithFallbackAsync(
             "quotas",
@@ -176,7 +193,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     + $"{string.Join(", ", users.Keys.Order(StringComparer.Ordinal))}.");
         }
 
-        var settings = await ClusterSettings.ReadAsync(_admin, previous?.Settings ?? [], missing, cancellation).ConfigureAwait(false);
+        var settings = await ClusterSettings.ReadAsync(_admin, previous?.Settings ?? [], missing, cancellation)
+            .ConfigureAwait(false);
         return new BackupManifest(
             clusterId,
             time,
@@ -189,7 +207,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     }
 
     /// <returns>A note if a file cannot be deleted. That is no failure, because the backup is complete.</returns>
-    private async Task<IReadOnlyList<string>> DeleteUnusedFilesAsync(List<string> unused, CancellationToken cancellation)
+    private async Task<IReadOnlyList<string>> DeleteUnusedFilesAsync(
+        List<string> unused, CancellationToken cancellation)
     {
         try
         {
@@ -215,28 +234,37 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         Dictionary<string, string> rejected,
         CancellationToken cancellation)
     {
-        var allNames = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToList();
+        var allNames = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false))
+            .Select(topic => topic.Name)
+            .ToList();
         var names = allNames.Where(isWanted).ToList();
         if (names.Count == 0 && allNames.Count > 0)
         {
-            throw new BackupException("None of the cluster's topics is to be copied. Look at the names that were asked for.");
+            throw new BackupException(
+                "None of the cluster's topics is to be copied. Look at the names that were asked for.");
         }
 
         var described = await _admin.DescribeTopicsAsync(names, cancellation: cancellation).ConfigureAwait(false);
         ThrowIfFailed(described, ErrorCode.UnknownTopicOrPartition);
-        var settings = await _admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation)
+        var settings = await _admin.DescribeConfigsAsync(
+            described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation)
             .ConfigureAwait(false);
         settings.ThrowIfFailed();
-        var (groups, shareGroups, hiddenGroups) = await ReadGroupOffsetsAsync(savedTopics.Values, missing, cancellation).ConfigureAwait(false);
+        var (groups, shareGroups, hiddenGroups) = await ReadGroupOffsetsAsync(savedTopics.Values, missing, cancellation)
+            .ConfigureAwait(false);
         var partitions = described.Values.Values
-            .SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition)))
+            .SelectMany(
+                topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition)))
             .ToList();
-        var starts = await _admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest),
+        var starts = await _admin.ListOffsetsAsync(
+            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest),
             cancellation: cancellation)
             .ConfigureAwait(false);
         starts.ThrowIfFailed();
-        var partitionsByCompaction = partitions.ToLookup(partition => IsCompacted(settings.Values[ConfigResource.Topic(partition.Topic)]));
-        var ends = await WaitForStableEndOffsetsAsync(partitionsByCompaction, missing, cancellation).ConfigureAwait(false);
+        var partitionsByCompaction = partitions.ToLookup(
+            partition => IsCompacted(settings.Values[ConfigResource.Topic(partition.Topic)]));
+        var ends =
+            await WaitForStableEndOffsetsAsync(partitionsByCompaction, missing, cancellation).ConfigureAwait(false);
         var spellings = names.Union(savedTopics.Keys).ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
         var ranges = new List<CopyRange>();
         var partitionsWithGaps = new List<TopicPartition>();
@@ -285,7 +313,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 shareOffsets)
             {
                 Start = Math.Min(start, end),
-                HasHashedFolder = BackupPaths.NeedsHashedFolder(topic.Name, partition.Partition, spellings[topic.Name].Count()),
+                HasHashedFolder = BackupPaths.NeedsHashedFolder(
+                    topic.Name, partition.Partition, spellings[topic.Name].Count()),
             });
         }
 
@@ -320,20 +349,28 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     private static Dictionary<string, string> SelectSettingsToSave(IReadOnlyDictionary<string, ConfigEntry> settings)
     {
-        // Also save the retention that the topic inherits from the broker. The target cluster may have a shorter one, and would delete old
-        // records as soon as they are restored.
+        // Also save the retention that the topic inherits from the broker. The target cluster may have a shorter one,
+        // and would delete old records as soon as they are restored.
         var inheritedRetention = settings.Values
             .Where(setting => setting.Name is "cleanup.policy" or "retention.ms" or "retention.bytes")
-            .Where(setting => setting.Source is ConfigSource.Broker or ConfigSource.AllBrokers or ConfigSource.StartOfBroker);
+            .Where(
+                setting =>
+                    setting.Source is ConfigSource.Broker or ConfigSource.AllBrokers or ConfigSource.StartOfBroker);
         return TopicQuery.OwnOf(settings)
             .Concat(inheritedRetention)
             .Where(setting => setting.Value is not null)
             .ToDictionary(setting => setting.Name, setting => setting.Value!);
     }
 
-    /// <param name="keptOffsets">The offsets that earlier runs have saved for groups which this user cannot read now.</param>
+    /// <param name="keptOffsets">
+    /// The offsets that earlier runs have saved for groups which this user cannot read now.
+    /// </param>
     private static (Dictionary<string, BackupOffset> Consumers, Dictionary<string, long> Shares) CollectGroupOffsets(
-        TopicPartition partition, long end, GroupOffsets groups, GroupOffsets shareGroups, IEnumerable<GroupPlace> keptOffsets)
+        TopicPartition partition,
+        long end,
+        GroupOffsets groups,
+        GroupOffsets shareGroups,
+        IEnumerable<GroupPlace> keptOffsets)
     {
         // Consumers of uncommitted records may be ahead of what is copied, so offsets are capped at the end.
         var offsets = groups.Where(group => group.Value.ContainsKey(partition)).ToDictionary(
@@ -356,17 +393,24 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         return (offsets, shares);
     }
 
-    /// <summary>Finds the offsets to copy up to: the end offsets, after waiting for the transactions that are open before them.</summary>
-    /// <remarks>Records that a group wrote before it committed may follow the first record of another producer's open transaction.</remarks>
+    /// <summary>
+    /// Finds the offsets to copy up to: the end offsets, after waiting for the transactions that are open before them.
+    /// </summary>
+    /// <remarks>
+    /// Records that a group wrote before it committed may follow the first record of another producer's open
+    /// transaction.
+    /// </remarks>
     /// <param name="partitions">The key is true for the partitions of compacted topics.</param>
     /// <param name="missing">Gets a sentence for each partition in which a transaction stays open.</param>
     private async Task<Dictionary<TopicPartition, long>> WaitForStableEndOffsetsAsync(
         ILookup<bool, TopicPartition> partitions, List<string> missing, CancellationToken cancellation)
     {
-        // Read the end offsets of compacted topics first. Connectors store their positions there, and the backup must have all records that they
-        // wrote before a stored position, as for groups.
-        var ends = await ListEndOffsetsAsync(partitions[true], readCommitted: false, cancellation).ConfigureAwait(false);
-        foreach (var (partition, end) in await ListEndOffsetsAsync(partitions[false], readCommitted: false, cancellation).ConfigureAwait(false))
+        // Read the end offsets of compacted topics first. Connectors store their positions there, and the backup must
+        // have all records that they wrote before a stored position, as for groups.
+        var ends =
+            await ListEndOffsetsAsync(partitions[true], readCommitted: false, cancellation).ConfigureAwait(false);
+        foreach (var (partition, end) in await ListEndOffsetsAsync(
+            partitions[false], readCommitted: false, cancellation).ConfigureAwait(false))
         {
             ends[partition] = end;
         }
@@ -375,9 +419,14 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var startedAt = Stopwatch.GetTimestamp();
         while (true)
         {
-            var stableOffsets = await ListEndOffsetsAsync(unstablePartitions, readCommitted: true, cancellation).ConfigureAwait(false);
+            var stableOffsets =
+                await ListEndOffsetsAsync(unstablePartitions, readCommitted: true, cancellation).ConfigureAwait(false);
             // Ignore a topic that was deleted during the wait. The copy step reports it.
-            unstablePartitions = [.. unstablePartitions.Where(partition => stableOffsets.TryGetValue(partition, out var end) && end < ends[partition])];
+            unstablePartitions =
+            [
+                .. unstablePartitions.Where(
+                    partition => stableOffsets.TryGetValue(partition, out var end) && end < ends[partition]),
+            ];
             if (unstablePartitions.Count > 0 && Stopwatch.GetElapsedTime(startedAt) < TransactionTimeout)
             {
                 await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
@@ -399,7 +448,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     private async Task<Dictionary<TopicPartition, long>> ListEndOffsetsAsync(
         IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation)
     {
-        var ends = await _admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted, cancellation)
+        var ends = await _admin.ListOffsetsAsync(
+            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted, cancellation)
             .ConfigureAwait(false);
         if (!readCommitted || ends.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition))
         {
@@ -413,10 +463,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         settings["cleanup.policy"].Value?.Contains("compact", StringComparison.Ordinal) is true;
 
     /// <summary>
-    /// Whether compaction may have removed tombstones that were written since the last run. Copying only the new records would
-    /// then miss those deletions.
+    /// Whether compaction may have removed tombstones that were written since the last run. Copying only the new
+    /// records would then miss those deletions.
     /// </summary>
-    private static bool MayHaveRemovedTombstones(IReadOnlyDictionary<string, ConfigEntry> settings, DateTimeOffset lastRun)
+    private static bool MayHaveRemovedTombstones(
+        IReadOnlyDictionary<string, ConfigEntry> settings, DateTimeOffset lastRun)
     {
         if (!IsCompacted(settings))
         {
@@ -430,21 +481,25 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <param name="savedTopics">What earlier runs have copied.</param>
     /// <returns>
-    /// The offsets of consumer groups and of share groups, and the groups of earlier runs whose offsets this user cannot read now. The backup keeps
-    /// the old offsets of those.
+    /// The offsets of consumer groups and of share groups, and the groups of earlier runs whose offsets this user
+    /// cannot read now. The backup keeps the old offsets of those.
     /// </returns>
     private async Task<(GroupOffsets Consumers, GroupOffsets Shares, IReadOnlySet<string> Hidden)> ReadGroupOffsetsAsync(
         IEnumerable<BackupTopic> savedTopics, List<string> missing, CancellationToken cancellation)
     {
         var groupsByIsShare = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
             .ToLookup(group => group.Type == ShareGroup, group => group.Id);
-        // Groups that this user may not see are not listed, just like deleted groups. Ask for their offsets to distinguish the two.
+        // Groups that this user may not see are not listed, just like deleted groups. Ask for their offsets to
+        // distinguish the two.
         var unlisted = savedTopics.SelectMany(topic => topic.Partitions)
             .SelectMany(partition => partition.Places)
             .Select(place => place.Id)
             .Except(groupsByIsShare.SelectMany(ids => ids));
-        var unlistedOffsets = await _admin.ListGroupOffsetsAsync(unlisted, cancellation: cancellation).ConfigureAwait(false);
-        var hidden = unlistedOffsets.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound).Select(error => error.Key).ToHashSet();
+        var unlistedOffsets =
+            await _admin.ListGroupOffsetsAsync(unlisted, cancellation: cancellation).ConfigureAwait(false);
+        var hidden = unlistedOffsets.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound)
+            .Select(error => error.Key)
+            .ToHashSet();
         if (hidden.Count > 0)
         {
             missing.Add(
@@ -452,13 +507,16 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     + $"{string.Join(", ", hidden.Order(StringComparer.Ordinal))}.");
         }
 
-        var offsets = await _admin.ListGroupOffsetsAsync(groupsByIsShare[false], cancellation: cancellation).ConfigureAwait(false);
+        var offsets = await _admin.ListGroupOffsetsAsync(groupsByIsShare[false], cancellation: cancellation)
+            .ConfigureAwait(false);
         ThrowIfFailed(offsets, ErrorCode.GroupIdNotFound);
         var shares = await _admin.ListShareOffsetsAsync(groupsByIsShare[true], cancellation).ConfigureAwait(false);
         // The first Kafka versions with share groups cannot list their offsets.
         missing.AddRange(
             shares.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound)
-                .Select(error => $"The offsets of the share group '{error.Key}' are not in the backup: {error.Value.Message}"));
+                .Select(
+                    error =>
+                        $"The offsets of the share group '{error.Key}' are not in the backup: {error.Value.Message}"));
         return (offsets.Values, shares.Values, hidden);
     }
 
@@ -480,11 +538,14 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var watching = CancelWhenDeletedAsync(ranges[0].Topic, reading);
         try
         {
-            var copied = await CopyRangesAsync(ranges, missing, reportProgress, reading.Token, cancellation).ConfigureAwait(false);
-            // The topic may have been deleted and created again between two checks of the watcher. The copy then has the new topic's records.
+            var copied = await CopyRangesAsync(ranges, missing, reportProgress, reading.Token, cancellation)
+                .ConfigureAwait(false);
+            // The topic may have been deleted and created again between two checks of the watcher. The copy then has
+            // the new topic's records.
             return await IsReplacedAsync(ranges[0].Topic, cancellation).ConfigureAwait(false) ? null : copied;
         }
-        catch (OperationCanceledException) when (reading.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (reading.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
             return null;
         }
@@ -508,12 +569,14 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <summary>Whether the topic was deleted, and another one has its name.</summary>
     private async Task<bool> IsReplacedAsync(TopicDescription topic, CancellationToken cancellation)
     {
-        var described = await _admin.DescribeTopicsAsync([topic.Name], cancellation: cancellation).ConfigureAwait(false);
+        var described =
+            await _admin.DescribeTopicsAsync([topic.Name], cancellation: cancellation).ConfigureAwait(false);
         return described.Values.TryGetValue(topic.Name, out var current) && current.Id != topic.Id;
     }
 
     /// <summary>
-    /// Cancels reading when the topic is deleted. Otherwise the consumer would wait forever, or continue in a new topic of the same name.
+    /// Cancels reading when the topic is deleted. Otherwise the consumer would wait forever, or continue in a new topic
+    /// of the same name.
     /// </summary>
     private async Task CancelWhenDeletedAsync(TopicDescription topic, CancellationTokenSource reading)
     {
@@ -523,7 +586,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         while (misses < MaxMisses)
         {
             await Task.Delay(DeletionCheckInterval, reading.Token).ConfigureAwait(false);
-            var found = await _admin.DescribeTopicsAsync([topic.Name], cancellation: reading.Token).ConfigureAwait(false);
+            var found =
+                await _admin.DescribeTopicsAsync([topic.Name], cancellation: reading.Token).ConfigureAwait(false);
             var current = found.Values.GetValueOrDefault(topic.Name);
             if (current is not null && current.Id != topic.Id)
             {
@@ -542,7 +606,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <param name="reportProgress">Receives the number of offsets done.</param>
     /// <param name="reading">Cancels only the reading: files that were read to the end are still completed.</param>
     private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>> CopyRangesAsync(
-        CopyRange[] ranges, List<string> missing, Action<long> reportProgress, CancellationToken reading, CancellationToken cancellation)
+        CopyRange[] ranges,
+        List<string> missing,
+        Action<long> reportProgress,
+        CancellationToken reading,
+        CancellationToken cancellation)
     {
         var topic = ranges[0].Topic.Name;
         var writers = new Dictionary<int, PartitionFileWriter>();
@@ -551,10 +619,13 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             foreach (var range in ranges)
             {
                 writers[range.Partition] = new PartitionFileWriter(
-                    first => store.Create(BackupPaths.PathOf(topic, range.Partition, first, range.Copy, range.HasHashedFolder)), range.From);
+                    first => store.Create(
+                        BackupPaths.PathOf(topic, range.Partition, first, range.Copy, range.HasHashedFolder)),
+                    range.From);
             }
 
-            await using var windows = new WindowReader(client, topic, ranges.Length, readCommitted: true, reportsDeleted: true);
+            await using var windows =
+                new WindowReader(client, topic, ranges.Length, readCommitted: true, reportsDeleted: true);
             var nextOffsets = ranges.ToDictionary(range => range.Partition, range => range.From);
             var bounds = ranges.ToDictionary(range => range.Partition, range => (range.From, range.End));
             await foreach (var raw in windows.StreamAsync(bounds, _ => { }, reading).ConfigureAwait(false))
@@ -571,7 +642,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
                 if (damage is not null)
                 {
-                    throw new BackupException($"{damage} The backup is as it was. 'milena doctor' says how to repair the records or give them up.");
+                    throw new BackupException(
+                        $"{damage} The backup is as it was. 'milena doctor' says how to repair the records or give them up.");
                 }
 
                 if (record.Offset < nextOffsets[record.Partition])
@@ -587,7 +659,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             }
 
             var copied = new (CopyRange, IReadOnlyList<BackupFile>)[ranges.Length];
-            var parallelism = new ParallelOptions { MaxDegreeOfParallelism = FilesAtOnce, CancellationToken = cancellation };
+            var parallelism = new ParallelOptions
+            {
+                MaxDegreeOfParallelism = FilesAtOnce,
+                CancellationToken = cancellation,
+            };
             await Parallel.ForAsync(0, ranges.Length, parallelism, async (i, stop) =>
             {
                 var files = await writers[ranges[i].Partition].CompleteAsync(stop).ConfigureAwait(false);
@@ -606,8 +682,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <summary>Awaits a request that the cluster may not support, or may refuse to this user.</summary>
     /// <param name="empty">The result if the cluster does not support the request.</param>
-    /// <param name="previous">The result of the last run, kept if this user is refused; null if there was no earlier run.</param>
-    private static async Task<T> ReadWithFallbackAsync<T>(string what, Task<T> query, T empty, T? previous, List<string> missing)
+    /// <param name="previous">
+    /// The result of the last run, kept if this user is refused; null if there was no earlier run.
+    /// </param>
+    private static async Task<T> ReadWithFallbackAsync<T>(
+        string what, Task<T> query, T empty, T? previous, List<string> missing)
         where T : class
     {
         try
@@ -633,7 +712,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <summary>The offset range of a partition that this run copies.</summary>
     /// <param name="Files">What earlier runs have copied.</param>
-    /// <param name="IsFromStart">Whether the topic is copied from its beginning, in place of what earlier runs have copied.</param>
+    /// <param name="IsFromStart">
+    /// Whether the topic is copied from its beginning, in place of what earlier runs have copied.
+    /// </param>
     private sealed record CopyRange(
         TopicDescription Topic,
         IReadOnlyDictionary<string, string> Settings,

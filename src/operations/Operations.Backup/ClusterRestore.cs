@@ -14,9 +14,16 @@ namespace Milena.Operations.Backup;
 /// <param name="TopicsOnly">Whether access rules, quotas and the settings of brokers and groups are left out.</param>
 /// <param name="CheckOnly">Whether to only check the files and the cluster, and change nothing.</param>
 public sealed record RestoreOptions(
-    Func<string, bool> IsWanted, IReadOnlyDictionary<string, string> Settings, bool Append = false, bool TopicsOnly = false, bool CheckOnly = false)
+    Func<string, bool> IsWanted,
+    IReadOnlyDictionary<string, string> Settings,
+    bool Append = false,
+    bool TopicsOnly = false,
+    bool CheckOnly = false)
 {
-    /// <summary>Whether topics with a key index also get the records that the cluster had deleted. Their keys then have earlier versions.</summary>
+    /// <summary>
+    /// Whether topics with a key index also get the records that the cluster had deleted. Their keys then have earlier
+    /// versions.
+    /// </summary>
     public bool IncludeDeleted { get; init; }
 }
 
@@ -25,13 +32,15 @@ public sealed record RestoreResult(int Topics, long Records, int Groups, IReadOn
 
 /// <summary>Writes what <see cref="ClusterBackup"/> has copied into a cluster.</summary>
 /// <remarks>
-/// Records get new offsets, because a cluster assigns them itself, without gaps. Group offsets are translated, so that each group
-/// continues at the same record. Only topics with a key index keep their offsets: see <see cref="KeyTopicRestore"/>.
+/// Records get new offsets, because a cluster assigns them itself, without gaps. Group offsets are translated, so that
+/// each group continues at the same record. Only topics with a key index keep their offsets: see
+/// <see cref="KeyTopicRestore"/>.
 /// </remarks>
 public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 {
     /// <summary>
-    /// Topic settings that could refuse, deliver or change restored records. They are applied after the records are written.
+    /// Topic settings that could refuse, deliver or change restored records. They are applied after the records are
+    /// written.
     /// </summary>
     private static readonly string[] DeferredSettings =
         [
@@ -46,10 +55,14 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         ];
 
     /// <summary>
-    /// Lifts the timestamp limits, so that records keep their timestamps. By default a topic refuses those more than an hour ahead.
+    /// Lifts the timestamp limits, so that records keep their timestamps. By default a topic refuses those more than an
+    /// hour ahead.
     /// </summary>
     private static readonly KeyValuePair<string, string>[] UnlimitedTimestamps =
-        [new("message.timestamp.before.max.ms", $"{long.MaxValue}"), new("message.timestamp.after.max.ms", $"{long.MaxValue}")];
+        [
+            new("message.timestamp.before.max.ms", $"{long.MaxValue}"),
+            new("message.timestamp.after.max.ms", $"{long.MaxValue}"),
+        ];
 
     private const string TimestampType = "message.timestamp.type";
     private const string MaxMessageBytes = "max.message.bytes";
@@ -61,15 +74,24 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
     /// <summary>A record may be as large as the largest request that brokers take.</summary>
     private static readonly ProducerOptions RestoreProducerOptions =
-        new() { Compression = CompressionCodec.Zstd, MaxRequestBytes = 96 << 20, BufferBytes = 96 << 20, BatchBytes = 512 << 10 };
+        new()
+        {
+            Compression = CompressionCodec.Zstd,
+            MaxRequestBytes = 96 << 20,
+            BufferBytes = 96 << 20,
+            BatchBytes = 512 << 10,
+        };
 
     private readonly AdminClient _admin = client.Admin;
 
     /// <summary>Checks every file and then the cluster, and restores only if both checks pass.</summary>
     /// <param name="progress">Receives the number of bytes done and their total. Each file is read twice.</param>
-    /// <exception cref="BackupException">The backup is incomplete or damaged, or conflicts with topics in the cluster.</exception>
+    /// <exception cref="BackupException">
+    /// The backup is incomplete or damaged, or conflicts with topics in the cluster.
+    /// </exception>
     /// <exception cref="ClientException">The cluster does not respond, or refuses something.</exception>
-    public async Task<RestoreResult> RunAsync(RestoreOptions options, Action<long, long>? progress = null, CancellationToken cancellation = default)
+    public async Task<RestoreResult> RunAsync(
+        RestoreOptions options, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
         var manifest = await BackupManifest.FindAsync(store, cancellation).ConfigureAwait(false)
             ?? throw new BackupException(
@@ -104,13 +126,16 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         {
             if (!options.TopicsOnly)
             {
-                // Restore the settings before the records. Without the cluster-wide retention, old records could be deleted during the restore.
-                await ClusterSettings.RestoreAsync(_admin, manifest.Settings ?? [], plan.BrokerCount, notes, cancellation).ConfigureAwait(false);
+                // Restore the settings before the records. Without the cluster-wide retention, old records could be
+                // deleted during the restore.
+                await ClusterSettings.RestoreAsync(
+                    _admin, manifest.Settings ?? [], plan.BrokerCount, notes, cancellation).ConfigureAwait(false);
             }
 
             var timestampLimits = await CreateTopicsAsync(plan, cancellation).ConfigureAwait(false);
             await using var producer = client.CreateProducer(RestoreProducerOptions);
-            var skippedRecords = await WriteRecordsAsync(plan, producer, groups, ReportProgress, cancellation).ConfigureAwait(false);
+            var skippedRecords =
+                await WriteRecordsAsync(plan, producer, groups, ReportProgress, cancellation).ConfigureAwait(false);
             records -= skippedRecords;
             await ApplyFinalSettingsAsync(plan, timestampLimits, cancellation).ConfigureAwait(false);
             restoredGroups = await groups.CommitAsync(cancellation).ConfigureAwait(false);
@@ -151,26 +176,33 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         List<BackupTopic> topics, RestoreOptions options, List<string> notes, CancellationToken cancellation)
     {
         var keyTopics = new KeyTopicRestore(client, options, notes);
-        var existing = await CheckExistingTopicsAsync(topics, options.Append, keyTopics, cancellation).ConfigureAwait(false);
+        var existing =
+            await CheckExistingTopicsAsync(topics, options.Append, keyTopics, cancellation).ConfigureAwait(false);
         var cluster = await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
         var brokerCount = cluster.Brokers.Count;
 
         var newTopics = topics.Where(topic => !existing.ContainsKey(topic.Name))
             .ToDictionary(topic => topic.Name, topic => BuildNewTopic(topic, options.Settings, brokerCount, notes));
-        var validation = await _admin.CreateTopicsAsync(newTopics.Values, validateOnly: true, cancellation).ConfigureAwait(false);
+        var validation =
+            await _admin.CreateTopicsAsync(newTopics.Values, validateOnly: true, cancellation).ConfigureAwait(false);
         validation.ThrowIfFailed();
 
         var existingTopics = topics.Where(topic => existing.ContainsKey(topic.Name));
         var unfinished = await FindUnfinishedTopicsAsync(existingTopics, notes, cancellation).ConfigureAwait(false);
-        var unfinishedTopics = unfinished.ConvertAll(topic => BuildNewTopic(topic, options.Settings, brokerCount, notes));
+        var unfinishedTopics = unfinished.ConvertAll(
+            topic => BuildNewTopic(topic, options.Settings, brokerCount, notes));
         return new RestorePlan(topics, existing, newTopics.Values, unfinishedTopics, keyTopics, brokerCount);
     }
 
     /// <summary>Creates the missing topics with temporary settings.</summary>
-    /// <returns>The timestamp limits among these settings. Kafka before 3.6 does not know them, and gets none.</returns>
-    private async Task<KeyValuePair<string, string>[]> CreateTopicsAsync(RestorePlan plan, CancellationToken cancellation)
+    /// <returns>
+    /// The timestamp limits among these settings. Kafka before 3.6 does not know them, and gets none.
+    /// </returns>
+    private async Task<KeyValuePair<string, string>[]> CreateTopicsAsync(
+        RestorePlan plan, CancellationToken cancellation)
     {
-        var probeTopics = plan.NewTopics.Select(topic => WithTemporarySettings(topic, UnlimitedTimestamps, plan.KeyTopics));
+        var probeTopics = plan.NewTopics.Select(
+            topic => WithTemporarySettings(topic, UnlimitedTimestamps, plan.KeyTopics));
         var probe = await _admin.CreateTopicsAsync(probeTopics, validateOnly: true, cancellation).ConfigureAwait(false);
         var limits = probe.Errors.Count == 0 ? UnlimitedTimestamps : [];
 
@@ -182,7 +214,11 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
     /// <returns>How many records of topics with a key index were left out.</returns>
     private async Task<long> WriteRecordsAsync(
-        RestorePlan plan, Producer producer, GroupRestore groups, Action<long> reportProgress, CancellationToken cancellation)
+        RestorePlan plan,
+        Producer producer,
+        GroupRestore groups,
+        Action<long> reportProgress,
+        CancellationToken cancellation)
     {
         var skippedRecords = 0L;
         var partitions = plan.Topics.SelectMany(topic => topic.Partitions.Select((_, partition) => (topic, partition)));
@@ -193,7 +229,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             var batches = ReadBatchesAsync(topic, number, reportProgress, stop);
             if (plan.KeyTopics.KeepsOffsets(topic.Name))
             {
-                var skipped = await plan.KeyTopics.WriteAsync(topic, number, end, batches, groups, stop).ConfigureAwait(false);
+                var skipped =
+                    await plan.KeyTopics.WriteAsync(topic, number, end, batches, groups, stop).ConfigureAwait(false);
                 Interlocked.Add(ref skippedRecords, skipped);
             }
             else
@@ -204,10 +241,13 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         return skippedRecords;
     }
 
-    private async Task ApplyFinalSettingsAsync(RestorePlan plan, KeyValuePair<string, string>[] limits, CancellationToken cancellation)
+    private async Task ApplyFinalSettingsAsync(
+        RestorePlan plan, KeyValuePair<string, string>[] limits, CancellationToken cancellation)
     {
         var changes = plan.NewTopics.Concat(plan.UnfinishedTopics)
-            .ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => BuildFinalConfigChanges(topic, limits, plan.KeyTopics));
+            .ToDictionary(
+                topic => ConfigResource.Topic(topic.Name),
+                topic => BuildFinalConfigChanges(topic, limits, plan.KeyTopics));
         var results = await _admin.AlterConfigsAsync(changes, cancellation: cancellation).ConfigureAwait(false);
         results.ThrowIfFailed();
     }
@@ -253,7 +293,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
     }
 
-    private static string GetFileName(BackupTopic topic, int partition, BackupFile file) => BackupPaths.PathOf(topic.Name, partition, file);
+    private static string GetFileName(BackupTopic topic, int partition, BackupFile file) =>
+        BackupPaths.PathOf(topic.Name, partition, file);
 
     /// <summary>The topics that the cluster has already, with the ends of their partitions.</summary>
     /// <param name="keyTopics">Plans each topic, existing or not.</param>
@@ -261,14 +302,18 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     private async Task<Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>> CheckExistingTopicsAsync(
         List<BackupTopic> topics, bool append, KeyTopicRestore keyTopics, CancellationToken cancellation)
     {
-        var names = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToHashSet();
+        var names = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false))
+            .Select(topic => topic.Name)
+            .ToHashSet();
         names.IntersectWith(topics.Select(topic => topic.Name));
         var existing = new Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>();
         var topicsWithRecords = new List<string>();
         foreach (var topic in topics.Where(topic => names.Contains(topic.Name)))
         {
-            var starts = await _admin.ListOffsetsAsync(topic.Name, OffsetSpec.Earliest, cancellation: cancellation).ConfigureAwait(false);
-            var ends = await _admin.ListOffsetsAsync(topic.Name, OffsetSpec.Latest, cancellation: cancellation).ConfigureAwait(false);
+            var starts = await _admin.ListOffsetsAsync(topic.Name, OffsetSpec.Earliest, cancellation: cancellation)
+                .ConfigureAwait(false);
+            var ends = await _admin.ListOffsetsAsync(topic.Name, OffsetSpec.Latest, cancellation: cancellation)
+                .ConfigureAwait(false);
             existing[topic.Name] = ends;
             if (ends.Count < topic.Partitions.Count)
             {
@@ -285,51 +330,71 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
         foreach (var topic in topics)
         {
-            await keyTopics.PlanAsync(topic, existing.GetValueOrDefault(topic.Name), topicsWithRecords.Contains(topic.Name), cancellation)
+            await keyTopics.PlanAsync(
+                topic, existing.GetValueOrDefault(topic.Name), topicsWithRecords.Contains(topic.Name), cancellation)
                 .ConfigureAwait(false);
         }
 
         if (!append && topicsWithRecords.Count != 0)
         {
-            throw new BackupException($"These topics have records already: {string.Join(", ", topicsWithRecords)}. Nothing was changed.");
+            throw new BackupException(
+                $"These topics have records already: {string.Join(", ", topicsWithRecords)}. Nothing was changed.");
         }
 
         return existing;
     }
 
-    /// <summary>The topics that an interrupted restore has created. They are known by the size limit that <see cref="WithTemporarySettings"/> sets.</summary>
-    private async Task<List<BackupTopic>> FindUnfinishedTopicsAsync(IEnumerable<BackupTopic> existing, List<string> notes, CancellationToken cancellation)
+    /// <summary>
+    /// The topics that an interrupted restore has created. They are known by the size limit that
+    /// <see cref="WithTemporarySettings"/> sets.
+    /// </summary>
+    private async Task<List<BackupTopic>> FindUnfinishedTopicsAsync(
+        IEnumerable<BackupTopic> existing, List<string> notes, CancellationToken cancellation)
     {
         var byResource = existing.ToDictionary(topic => ConfigResource.Topic(topic.Name));
         // A topic that the user may not describe keeps its settings.
-        var described = await _admin.DescribeConfigsAsync(byResource.Keys, [MaxMessageBytes], cancellation: cancellation).ConfigureAwait(false);
+        var described = await _admin.DescribeConfigsAsync(
+            byResource.Keys, [MaxMessageBytes], cancellation: cancellation).ConfigureAwait(false);
         var unfinished = described.Values
             .Where(topic => topic.Value.GetValueOrDefault(MaxMessageBytes) is { Source: ConfigSource.Topic } limit
                 && limit.Value == $"{RestoreProducerOptions.MaxRequestBytes}")
             .Select(topic => byResource[topic.Key]).ToList();
-        notes.AddRange(unfinished.Select(topic => $"The topic '{topic.Name}' is left from an interrupted restore, and gets its final settings."));
+        notes.AddRange(
+            unfinished.Select(
+                topic =>
+                    $"The topic '{topic.Name}' is left from an interrupted restore, and gets its final settings."));
         return unfinished;
     }
 
     /// <summary>The topic with its final settings.</summary>
-    private static NewTopic BuildNewTopic(BackupTopic topic, IReadOnlyDictionary<string, string> overrides, int brokerCount, List<string> notes)
+    private static NewTopic BuildNewTopic(
+        BackupTopic topic, IReadOnlyDictionary<string, string> overrides, int brokerCount, List<string> notes)
     {
-        var settings = topic.Settings.Where(setting => !overrides.ContainsKey(setting.Key)).Concat(overrides).ToDictionary();
+        var settings = topic.Settings.Where(setting => !overrides.ContainsKey(setting.Key))
+            .Concat(overrides)
+            .ToDictionary();
         var replicas = Math.Min(topic.Replicas, brokerCount);
         if (replicas < topic.Replicas)
         {
-            notes.Add($"{topic.Name} has {replicas} in place of {topic.Replicas} replicas, since the cluster has no more brokers.");
-            settings = settings.ToDictionary(setting => setting.Key, setting => ClusterSettings.CapMinInSyncReplicas(setting.Key, setting.Value, replicas));
+            notes.Add(
+                $"{topic.Name} has {replicas} in place of {topic.Replicas} replicas, since the cluster has no more brokers.");
+            settings = settings.ToDictionary(
+                setting => setting.Key,
+                setting => ClusterSettings.CapMinInSyncReplicas(setting.Key, setting.Value, replicas));
         }
 
         return new NewTopic(topic.Name, topic.Partitions.Count, replicas) { Configs = settings };
     }
 
-    /// <summary>The topic with temporary settings that accept all records of the backup and keep their timestamps.</summary>
-    private static NewTopic WithTemporarySettings(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics) =>
+    /// <summary>
+    /// The topic with temporary settings that accept all records of the backup and keep their timestamps.
+    /// </summary>
+    private static NewTopic WithTemporarySettings(
+        NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics) =>
         topic with
         {
-            Configs = topic.Configs!.Where(setting => !IsDeferredSetting(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
+            Configs = topic.Configs!.Where(
+                setting => !IsDeferredSetting(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
                 .Concat(limits)
                 .Concat(GetSchedulePauseSetting(topic))
                 .Append(new(TimestampType, "CreateTime"))
@@ -337,21 +402,29 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 .ToDictionary()
         };
 
-    /// <summary>A conditional-only topic rejects producers, but not the requests that restore records with their offsets.</summary>
+    /// <summary>
+    /// A conditional-only topic rejects producers, but not the requests that restore records with their offsets.
+    /// </summary>
     private static bool IsDeferredSetting(string setting, bool keepsOffsets) =>
         DeferredSettings.Contains(setting) || (setting == KeyIndexes.ConditionalOnlySetting && !keepsOffsets);
 
-    /// <summary>A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.</summary>
+    /// <summary>
+    /// A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.
+    /// </summary>
     /// <remarks>A paused topic also takes the schedules that its target would reject today.</remarks>
     private static KeyValuePair<string, string>[] GetSchedulePauseSetting(NewTopic topic) =>
         topic.Configs!.ContainsKey(Schedules.TargetSetting) ? [new(Schedules.PausedSetting, "true")] : [];
 
-    private static IReadOnlyCollection<ConfigChange> BuildFinalConfigChanges(NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics)
+    private static IReadOnlyCollection<ConfigChange> BuildFinalConfigChanges(
+        NewTopic topic, KeyValuePair<string, string>[] limits, KeyTopicRestore keyTopics)
     {
-        var changes = topic.Configs!.Where(setting => IsDeferredSetting(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
+        var changes = topic.Configs!.Where(
+            setting => IsDeferredSetting(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
             .Select(setting => ConfigChange.Set(setting.Key, setting.Value))
             .ToList();
-        var temporaryNames = limits.Concat(GetSchedulePauseSetting(topic)).Select(setting => setting.Key).Concat([TimestampType, MaxMessageBytes]);
+        var temporaryNames = limits.Concat(GetSchedulePauseSetting(topic))
+            .Select(setting => setting.Key)
+            .Concat([TimestampType, MaxMessageBytes]);
         var resets = temporaryNames.Where(name => !topic.Configs!.ContainsKey(name)).Select(ConfigChange.Reset);
         return [.. changes, .. resets];
     }
@@ -359,7 +432,10 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <summary>The records of a partition, batch by batch.</summary>
     /// <param name="reportProgress">Gets the size of each file after its last batch.</param>
     private async IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> ReadBatchesAsync(
-        BackupTopic topic, int number, Action<long> reportProgress, [EnumeratorCancellation] CancellationToken cancellation)
+        BackupTopic topic,
+        int number,
+        Action<long> reportProgress,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         foreach (var file in topic.Partitions[number].Files)
         {
@@ -369,7 +445,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             {
                 if (batch.Problem is not null)
                 {
-                    throw new BackupException($"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}");
+                    throw new BackupException(
+                        $"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}");
                 }
 
                 yield return LogFile.RecordsOf(batch, topic.Name, number);
@@ -383,8 +460,13 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <param name="end">Where the partition ends now.</param>
     /// <param name="groups">Gets the new offsets.</param>
     private static async Task ProducePartitionAsync(
-        Producer producer, BackupTopic topic, int number, long end, IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches,
-        GroupRestore groups, CancellationToken cancellation)
+        Producer producer,
+        BackupTopic topic,
+        int number,
+        long end,
+        IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches,
+        GroupRestore groups,
+        CancellationToken cancellation)
     {
         var partition = topic.Partitions[number];
         var pendingGroups = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
@@ -401,12 +483,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 var isResumePoint = pendingGroups.TryPeek(out var next) && next.Offset <= record.Offset;
                 if (recordsLeft > 0 && !isResumePoint)
                 {
-                    await producer.PostAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation)
+                    await producer.PostAsync(
+                        topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation)
                         .ConfigureAwait(false);
                     continue;
                 }
 
-                lastSend = producer.SendAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation).AsTask();
+                lastSend = producer.SendAsync(
+                    topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp,
+                    cancellation).AsTask();
                 while (pendingGroups.TryPeek(out next) && next.Offset <= record.Offset)
                 {
                     resumePositions.Add((pendingGroups.Dequeue(), lastSend));
@@ -434,7 +519,8 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
     }
 
-    private async Task RestoreAclsAndQuotasAsync(BackupManifest manifest, List<string> notes, CancellationToken cancellation)
+    private async Task RestoreAclsAndQuotasAsync(
+        BackupManifest manifest, List<string> notes, CancellationToken cancellation)
     {
         if (manifest.Rules.Count > 0)
         {
@@ -453,7 +539,9 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
     /// <param name="ExistingEndOffsets">The end offsets of the topics that the cluster has already.</param>
     /// <param name="NewTopics">The topics to create, with their final settings.</param>
-    /// <param name="UnfinishedTopics">The topics that an interrupted restore has created, with their final settings.</param>
+    /// <param name="UnfinishedTopics">
+    /// The topics that an interrupted restore has created, with their final settings.
+    /// </param>
     private sealed record RestorePlan(
         List<BackupTopic> Topics,
         Dictionary<string, IReadOnlyDictionary<int, FoundOffset>> ExistingEndOffsets,

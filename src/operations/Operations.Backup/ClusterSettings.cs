@@ -14,10 +14,15 @@ internal static class ClusterSettings
         var savedSettings = before.ToDictionary(settings => new ConfigResource(settings.Type, settings.Name));
         var groups = await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
         // Also ask for the resources of earlier runs: groups that this user may not see are not listed.
-        var resources = groups.Select(group => ConfigResource.Group(group.Id)).Append(ConfigResource.AllBrokers).Union(savedSettings.Keys);
+        var resources = groups.Select(group => ConfigResource.Group(group.Id))
+            .Append(ConfigResource.AllBrokers)
+            .Union(savedSettings.Keys);
         var described = await admin.DescribeConfigsAsync(resources, cancellation: cancellation).ConfigureAwait(false);
         var errorsOfSaved = described.Errors.Where(error => savedSettings.ContainsKey(error.Key)).ToList();
-        missing.AddRange(errorsOfSaved.Select(error => $"The settings of {error.Key} in the backup are those of an earlier run: {error.Value.Message}"));
+        missing.AddRange(
+            errorsOfSaved.Select(
+                error =>
+                    $"The settings of {error.Key} in the backup are those of an earlier run: {error.Value.Message}"));
         // Older brokers know no settings of groups.
         missing.AddRange(
             described.Errors.Except(errorsOfSaved)
@@ -27,14 +32,16 @@ internal static class ClusterSettings
         var result = errorsOfSaved.ConvertAll(error => savedSettings[error.Key]);
         foreach (var (resource, settings) in described.Values.OrderBy(pair => pair.Key.Name, StringComparer.Ordinal))
         {
-            var ownSettings = settings.Values.Where(setting => setting.Source is ConfigSource.AllBrokers or ConfigSource.Group)
+            var ownSettings = settings.Values.Where(
+                setting => setting.Source is ConfigSource.AllBrokers or ConfigSource.Group)
                 .OrderBy(setting => setting.Name, StringComparer.Ordinal);
             var values = new Dictionary<string, string>();
             foreach (var setting in ownSettings)
             {
                 if (setting.IsSensitive)
                 {
-                    missing.Add($"The setting {setting.Name} of {resource} is not in the backup, since brokers do not tell secrets.");
+                    missing.Add(
+                        $"The setting {setting.Name} of {resource} is not in the backup, since brokers do not tell secrets.");
                 }
                 else
                 {
@@ -54,17 +61,27 @@ internal static class ClusterSettings
     /// <param name="brokers">The number of brokers in the cluster.</param>
     /// <param name="notes">Gets a sentence for what the cluster refuses.</param>
     public static async Task RestoreAsync(
-        AdminClient admin, IEnumerable<BackupSettings> all, int brokers, List<string> notes, CancellationToken cancellation)
+        AdminClient admin,
+        IEnumerable<BackupSettings> all,
+        int brokers,
+        List<string> notes,
+        CancellationToken cancellation)
     {
         var changes = all.ToDictionary(settings => new ConfigResource(settings.Type, settings.Name), ToConfigChanges);
         var results = await admin.AlterConfigsAsync(changes, cancellation: cancellation).ConfigureAwait(false);
         notes.AddRange(results.Errors.Values.Select(error => error.Message));
 
         IReadOnlyCollection<ConfigChange> ToConfigChanges(BackupSettings saved) =>
-            [.. saved.Settings.Select(setting => ConfigChange.Set(setting.Key, CapMinInSyncReplicas(setting.Key, setting.Value, brokers)))];
+            [
+                .. saved.Settings.Select(
+                    setting =>
+                        ConfigChange.Set(setting.Key, CapMinInSyncReplicas(setting.Key, setting.Value, brokers))),
+            ];
     }
 
-    /// <summary>Caps <c>min.insync.replicas</c> at the number of replicas. With a higher value, producers could not write.</summary>
+    /// <summary>
+    /// Caps <c>min.insync.replicas</c> at the number of replicas. With a higher value, producers could not write.
+    /// </summary>
     public static string CapMinInSyncReplicas(string setting, string value, int replicas)
     {
         var isTooHigh = setting == "min.insync.replicas" && int.TryParse(value, out var number) && number > replicas;

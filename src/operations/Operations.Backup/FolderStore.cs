@@ -19,7 +19,13 @@ public sealed class FolderStore(string folder) : IBackupStore
         Directory.CreateDirectory(folder);
         try
         {
-            return new FileStream(PathOf("running.lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, 1, FileOptions.DeleteOnClose);
+            return new FileStream(
+                PathOf("running.lock"),
+                FileMode.OpenOrCreate,
+                FileAccess.ReadWrite,
+                FileShare.None,
+                1,
+                FileOptions.DeleteOnClose);
         }
         catch (IOException e)
         {
@@ -49,7 +55,8 @@ public sealed class FolderStore(string folder) : IBackupStore
             DiskSync.SyncFile(file);
         }
 
-        // The names of the files must be durable before the manifest that lists them, and the manifest before replaced files are deleted.
+        // The names of the files must be durable before the manifest that lists them, and the manifest before replaced
+        // files are deleted.
         foreach (var written in _writtenFolders.Keys)
         {
             DiskSync.SyncFolder(written);
@@ -77,7 +84,8 @@ public sealed class FolderStore(string folder) : IBackupStore
         new FileStream(PathOf(file), FileMode.Open, FileAccess.Read, FileShare.Read, ReadBufferBytes);
 
     /// <returns>Always empty: the next run overwrites such files.</returns>
-    public Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation) =>
+    public Task<IReadOnlyCollection<string>> FindLeftoversAsync(
+        IReadOnlySet<string> current, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyCollection<string>>([]);
 
     public Task DeleteAsync(string file, CancellationToken cancellation)
@@ -93,7 +101,8 @@ public sealed class FolderStore(string folder) : IBackupStore
 
     private sealed class FileOfFolder(FileStream file) : IBackupFile
     {
-        public Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation) => file.WriteAsync(bytes, cancellation).AsTask();
+        public Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation) =>
+            file.WriteAsync(bytes, cancellation).AsTask();
 
         public Task CompleteAsync(CancellationToken cancellation)
         {

@@ -3,7 +3,10 @@ using Milena.Model;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>Restores the offsets of groups. Offsets that a group already has in this cluster, and groups with members, stay unchanged.</summary>
+/// <summary>
+/// Restores the offsets of groups. Offsets that a group already has in this cluster, and groups with members, stay
+/// unchanged.
+/// </summary>
 /// <param name="notes">Receives a sentence for each group that is not restored.</param>
 internal sealed class GroupRestore(AdminClient admin, List<string> notes)
 {
@@ -25,10 +28,16 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         }
     }
 
-    /// <summary>Warns early about groups with members. They refuse offsets, which would otherwise show only at the end of the restore.</summary>
+    /// <summary>
+    /// Warns early about groups with members. They refuse offsets, which would otherwise show only at the end of the
+    /// restore.
+    /// </summary>
     public async Task WarnOfMembersAsync(IEnumerable<BackupTopic> topics, CancellationToken cancellation)
     {
-        var savedGroups = topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Places).Select(group => group.Id).ToHashSet();
+        var savedGroups = topics.SelectMany(topic => topic.Partitions)
+            .SelectMany(partition => partition.Places)
+            .Select(group => group.Id)
+            .ToHashSet();
         var activeGroups = (await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
             .Where(group => savedGroups.Contains(group.Id) && group.State is not ("Empty" or "Dead"));
         notes.AddRange(
@@ -41,7 +50,8 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
     {
         var consumerGroups = _groups.Keys.Where(group => !group.IsShare).Select(group => group.Id).ToList();
         var shareGroups = _groups.Keys.Where(group => group.IsShare).Select(group => group.Id).ToList();
-        var restoredConsumerGroups = await CommitConsumerGroupsAsync(consumerGroups, cancellation).ConfigureAwait(false);
+        var restoredConsumerGroups =
+            await CommitConsumerGroupsAsync(consumerGroups, cancellation).ConfigureAwait(false);
         var restoredShareGroups = await CommitShareGroupsAsync(shareGroups, cancellation).ConfigureAwait(false);
         return restoredConsumerGroups + restoredShareGroups;
     }
@@ -87,7 +97,8 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
             var isRestored = await TryCommitGroupAsync(
                 (group, IsShare: true),
                 existing.Values.GetValueOrDefault(group),
-                offsets => admin.AlterShareOffsetsAsync(group, offsets.ToDictionary(pair => pair.Key, pair => pair.Value.Offset), cancellation))
+                offsets => admin.AlterShareOffsetsAsync(
+                    group, offsets.ToDictionary(pair => pair.Key, pair => pair.Value.Offset), cancellation))
                 .ConfigureAwait(false);
             if (isRestored)
             {
@@ -103,8 +114,10 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? existingOffsets,
         Func<Dictionary<TopicPartition, CommittedOffset>, Task<Results<TopicPartition>>> alter)
     {
-        // Keep the offsets that the group already has in this cluster. Replacing them would make it skip unread records.
-        var newOffsets = _groups[group].Where(pair => existingOffsets?.ContainsKey(pair.Key) is not true).ToDictionary();
+        // Keep the offsets that the group already has in this cluster. Replacing them would make it skip unread
+        // records.
+        var newOffsets = _groups[group].Where(pair => existingOffsets?.ContainsKey(pair.Key) is not true)
+            .ToDictionary();
         if (newOffsets.Count == 0)
         {
             notes.Add($"The group '{group.Id}' keeps the offsets that it has in this cluster.");

@@ -1,7 +1,10 @@
 namespace Milena.Operations.Backup;
 
 /// <summary>The storage of a backup. Its files have names such as <c>orders-0/00000000000000000120.log</c>.</summary>
-/// <remarks>Methods throw an <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/> that says what is wrong with the place.</remarks>
+/// <remarks>
+/// Methods throw an <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/> that says what is wrong with
+/// the place.
+/// </remarks>
 public interface IBackupStore : IDisposable
 {
     /// <summary>The name that the user knows: the path of a folder, or the address of a bucket.</summary>
@@ -33,8 +36,8 @@ public interface IBackupStore : IDisposable
     Stream OpenRead(string file, long bytes);
 
     /// <summary>
-    /// Lists the files left by interrupted runs. Call it before the manifest is replaced: later files may belong to a run that
-    /// builds on the new manifest.
+    /// Lists the files left by interrupted runs. Call it before the manifest is replaced: later files may belong to a
+    /// run that builds on the new manifest.
     /// </summary>
     /// <param name="current">The files of the new manifest.</param>
     Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation);

@@ -4,11 +4,16 @@ using Milena.Model;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>The topics of a restore that have a key index in the backup and in the cluster. They keep their offsets, which are versions.</summary>
+/// <summary>
+/// The topics of a restore that have a key index in the backup and in the cluster. They keep their offsets, which are
+/// versions.
+/// </summary>
 /// <param name="notes">Receives a sentence for each topic that loses its versions, or records.</param>
 internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions options, List<string> notes)
 {
-    /// <summary>A read by key decompresses the whole batch of each record, so batches are smaller than for other topics.</summary>
+    /// <summary>
+    /// A read by key decompresses the whole batch of each record, so batches are smaller than for other topics.
+    /// </summary>
     private const int BatchBytes = 128 << 10;
 
     private const string MaxMessageBytes = "max.message.bytes";
@@ -20,9 +25,12 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
 
     /// <summary>Decides whether a topic of the backup keeps its offsets.</summary>
     /// <param name="ends">Where its partitions end in the cluster; null if the restore creates it.</param>
-    /// <param name="hasRecords">Whether it has records in the cluster, which moving the log start offset would delete.</param>
+    /// <param name="hasRecords">
+    /// Whether it has records in the cluster, which moving the log start offset would delete.
+    /// </param>
     /// <exception cref="BackupException">It has to keep them, and cannot.</exception>
-    public async Task PlanAsync(BackupTopic topic, IReadOnlyDictionary<int, FoundOffset>? ends, bool hasRecords, CancellationToken cancellation)
+    public async Task PlanAsync(
+        BackupTopic topic, IReadOnlyDictionary<int, FoundOffset>? ends, bool hasRecords, CancellationToken cancellation)
     {
         if (!IsTrue(topic.Settings.GetValueOrDefault(KeyIndexes.Setting)))
         {
@@ -37,13 +45,15 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
         }
         else
         {
-            existingSettings = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic.Name), cancellation).ConfigureAwait(false);
+            existingSettings = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic.Name), cancellation)
+                .ConfigureAwait(false);
             indexSetting = existingSettings.GetValueOrDefault(KeyIndexes.Setting)?.Value;
         }
 
         if (!IsTrue(indexSetting))
         {
-            notes.Add($"The topic '{topic.Name}' has no key index here, so its records get new offsets. Discard stored versions of its keys.");
+            notes.Add(
+                $"The topic '{topic.Name}' has no key index here, so its records get new offsets. Discard stored versions of its keys.");
             return;
         }
 
@@ -75,7 +85,11 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
     /// <param name="batches">All records of the partition's files.</param>
     /// <returns>How many records were left out.</returns>
     public async Task<long> WriteAsync(
-        BackupTopic topic, int number, long end, IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches, GroupRestore groups,
+        BackupTopic topic,
+        int number,
+        long end,
+        IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches,
+        GroupRestore groups,
         CancellationToken cancellation)
     {
         var partition = topic.Partitions[number];
@@ -104,7 +118,9 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
 
     private static bool IsTrue(string? setting) => bool.TryParse(setting, out var isTrue) && isTrue;
 
-    /// <summary>The log start offset to restore. The offset before it is the version of all keys without records.</summary>
+    /// <summary>
+    /// The log start offset to restore. The offset before it is the version of all keys without records.
+    /// </summary>
     private long GetLogStartOffset(BackupPartition partition)
     {
         if (partition.Files is not [var firstFile, ..])

@@ -7,14 +7,18 @@ namespace Milena.Operations.Backup;
 
 /// <summary>Writes records into a partition with a key index, each at the offset that it has in the backup.</summary>
 /// <remarks>
-/// Each batch begins where the last one has ended, and covers the offsets without records, as after compaction. The leader rejects a batch that
-/// begins elsewhere, so a second writer ends the restore and shifts no record. Methods throw <see cref="ClientException"/>.
+/// Each batch begins where the last one has ended, and covers the offsets without records, as after compaction. The
+/// leader rejects a batch that begins elsewhere, so a second writer ends the restore and shifts no record. Methods
+/// throw <see cref="ClientException"/>.
 /// </remarks>
 /// <param name="end">Where the partition ends now.</param>
 /// <param name="maxBatchBytes">The size of a batch before compression. A larger record gets a batch of its own.</param>
-internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition partition, long end, int maxBatchBytes) : IDisposable
+internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition partition, long end, int maxBatchBytes)
+    : IDisposable
 {
-    /// <summary>Share groups keep a state for each offset of a batch, so longer gaps go into batches without records.</summary>
+    /// <summary>
+    /// Share groups keep a state for each offset of a batch, so longer gaps go into batches without records.
+    /// </summary>
     private const int MaxOffsetsPerBatch = 1 << 16;
 
     /// <summary>An upper bound for the lengths and deltas of one record or header.</summary>
@@ -39,7 +43,8 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         if (offset > _nextOffset)
         {
             await SkipToAsync(offset, RecordBatchHeader.None, cancellation).ConfigureAwait(false);
-            await SendWithRetriesAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation).ConfigureAwait(false);
+            await SendWithRetriesAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation)
+                .ConfigureAwait(false);
             // A leader may forget a producer with its batches, and would then wait for the first sequence.
             _producer = null;
         }
@@ -72,20 +77,24 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             };
         }
 
-        _batch.Skip((int)(record.Offset - _nextOffset)).Add(_lastTimestampMs.Value, record.Key, record.Value, record.Headers);
+        _batch.Skip((int)(record.Offset - _nextOffset))
+            .Add(_lastTimestampMs.Value, record.Key, record.Value, record.Headers);
         _nextOffset = record.Offset + 1;
     }
 
     /// <summary>Sends the remaining records, and makes the partition end at an offset.</summary>
     public Task SkipToAsync(long offset, CancellationToken cancellation) =>
-        SkipToAsync(offset, _lastTimestampMs ?? _cluster.Options.Time.GetUtcNow().ToUnixTimeMilliseconds(), cancellation);
+        SkipToAsync(
+            offset, _lastTimestampMs ?? _cluster.Options.Time.GetUtcNow().ToUnixTimeMilliseconds(), cancellation);
 
     public void Dispose() => _batch?.Dispose();
 
     private bool HasRoomFor(RecordBatchBuilder batch, long offset, long bytes) =>
         batch.UncompressedBytes + bytes <= maxBatchBytes && offset - batch.BaseOffset < MaxOffsetsPerBatch;
 
-    /// <param name="timestampMs">For batches without records. A segment without any timestamp would hold retention up after each restart.</param>
+    /// <param name="timestampMs">
+    /// For batches without records. A segment without any timestamp would hold retention up after each restart.
+    /// </param>
     private async Task SkipToAsync(long offset, long timestampMs, CancellationToken cancellation)
     {
         // The last batch covers a short gap itself, because some clients fail on a fetch without any record.
@@ -102,10 +111,13 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             var (id, epoch, sequence) = await GetProducerSequenceAsync(cancellation).ConfigureAwait(false);
             var batch = new byte[RecordBatchHeader.Size];
             new RecordBatchHeader(
-                _nextOffset, RecordBatchHeader.MinBatchLength, LeaderEpoch: RecordBatchHeader.None, Crc: 0, Attributes: 0, LastOffsetDelta: offsets - 1,
-                BaseTimestamp: timestampMs, MaxTimestamp: timestampMs, id, epoch, sequence, RecordCount: 0).Write(batch);
+                _nextOffset, RecordBatchHeader.MinBatchLength, LeaderEpoch: RecordBatchHeader.None, Crc: 0,
+                Attributes: 0, LastOffsetDelta: offsets - 1,
+                BaseTimestamp: timestampMs, MaxTimestamp: timestampMs, id, epoch, sequence,
+                RecordCount: 0).Write(batch);
             RecordBatchHeader.SetCrc(batch);
-            await SendWithRetriesAsync(new RestoreRecordsRequest { Records = new(batch) }, cancellation).ConfigureAwait(false);
+            await SendWithRetriesAsync(new RestoreRecordsRequest { Records = new(batch) }, cancellation)
+                .ConfigureAwait(false);
             _nextOffset += offsets;
         }
     }
@@ -117,11 +129,13 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             var bytes = _batch.Build();
             _batch.Dispose();
             _batch = null;
-            await SendWithRetriesAsync(new RestoreRecordsRequest { Records = new(bytes) }, cancellation).ConfigureAwait(false);
+            await SendWithRetriesAsync(new RestoreRecordsRequest { Records = new(bytes) }, cancellation)
+                .ConfigureAwait(false);
         }
     }
 
-    private async ValueTask<(long Id, short Epoch, int Sequence)> GetProducerSequenceAsync(CancellationToken cancellation)
+    private async ValueTask<(long Id, short Epoch, int Sequence)> GetProducerSequenceAsync(
+        CancellationToken cancellation)
     {
         if (_producer is null)
         {
@@ -136,7 +150,8 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         async Task InitProducerAsync()
         {
             var request = new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = int.MaxValue };
-            using var response = await _cluster.QueryAnyAsync<InitProducerIdResponse>(ApiKey.InitProducerId, request, cancellation)
+            using var response = await _cluster.QueryAnyAsync<InitProducerIdResponse>(
+                ApiKey.InitProducerId, request, cancellation)
                 .ConfigureAwait(false);
             ThrowIfFailed(response.Message.ErrorCode, "The cluster gives no producer id.");
             _producer = (response.Message.ProducerId, response.Message.ProducerEpoch, _nextOffset);
@@ -159,7 +174,8 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         request.PartitionIndex = partition.Partition;
         request.TimeoutMs = (int)_cluster.Options.RequestTimeout.TotalMilliseconds;
         using var response = await _cluster
-            .RequestAsync<RestoreRecordsResponse>(leader, ConnectionUse.Calls, ApiKey.RestoreRecords, request, cancellation)
+            .RequestAsync<RestoreRecordsResponse>(
+                leader, ConnectionUse.Calls, ApiKey.RestoreRecords, request, cancellation)
             .ConfigureAwait(false);
         ThrowIfFailed(response.Message.ErrorCode, response.Message.ErrorMessage);
     }
@@ -184,7 +200,9 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             {
                 if (options.Time.GetElapsedTime(startedAt) >= RetryTimeout)
                 {
-                    throw e as ClientException ?? new(ErrorCode.NetworkException, $"The leader of {partition} does not respond: {e.Message}", e);
+                    throw e as ClientException
+                        ?? new(
+                            ErrorCode.NetworkException, $"The leader of {partition} does not respond: {e.Message}", e);
                 }
             }
 

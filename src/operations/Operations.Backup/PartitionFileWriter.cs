@@ -5,12 +5,18 @@ using Milena.Model;
 namespace Milena.Operations.Backup;
 
 /// <summary>
-/// Writes the records of one partition, with their offsets, in the format of a broker's segments. One batch is in memory at a time.
+/// Writes the records of one partition, with their offsets, in the format of a broker's segments. One batch is in
+/// memory at a time.
 /// </summary>
-/// <param name="create">Creates a file named after an offset that is not above any of its records. Called only when there is a record.</param>
+/// <param name="create">
+/// Creates a file named after an offset that is not above any of its records. Called only when there is a record.
+/// </param>
 /// <param name="first">The offset of the first file.</param>
-/// <param name="maxBytes">The size at which the next file is started, because stores limit the size of an object.</param>
-internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long first, long maxBytes = 32L << 30) : IAsyncDisposable
+/// <param name="maxBytes">
+/// The size at which the next file is started, because stores limit the size of an object.
+/// </param>
+internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long first, long maxBytes = 32L << 30)
+    : IAsyncDisposable
 {
     private const int BatchBytes = 1 << 20;
 
@@ -40,7 +46,8 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
             _nextOffset = record.Offset;
         }
 
-        _batch.Skip((int)(record.Offset - _nextOffset)).Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
+        _batch.Skip((int)(record.Offset - _nextOffset))
+            .Add(record.Timestamp.ToUnixTimeMilliseconds(), record.Key, record.Value, record.Headers);
         _nextOffset = record.Offset + 1;
         _fileRecords++;
     }
@@ -86,7 +93,9 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
     {
         await _file!.CompleteAsync(cancellation).ConfigureAwait(false);
         await _file.DisposeAsync().ConfigureAwait(false);
-        _completedFiles.Add(new BackupFile(_fileFirstOffset, _fileRecords, _fileBytes, Convert.ToHexStringLower(_hash.GetHashAndReset())));
+        _completedFiles.Add(
+            new BackupFile(
+                _fileFirstOffset, _fileRecords, _fileBytes, Convert.ToHexStringLower(_hash.GetHashAndReset())));
         _file = null;
         _fileFirstOffset = _nextOffset;
         _fileRecords = 0;

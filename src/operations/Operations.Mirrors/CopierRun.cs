@@ -16,7 +16,8 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
 
     /// <param name="At">The timestamp of the last round that succeeded.</param>
     /// <param name="Topics">As that round saw them.</param>
-    private sealed record Outcome(long? At, string? Error, IReadOnlyList<MirrorNote> Notes, IReadOnlyList<MirrorTopic> Topics);
+    private sealed record Outcome(
+        long? At, string? Error, IReadOnlyList<MirrorNote> Notes, IReadOnlyList<MirrorTopic> Topics);
 
     public IMirrorCopier Copier => copier;
 
@@ -25,7 +26,8 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         get
         {
             var last = _last;
-            var round = new MirrorRound(copier.Kind, last.At is { } at ? link.Time.GetElapsedTime(at) : null, last.Error, last.Notes);
+            var round = new MirrorRound(
+                copier.Kind, last.At is { } at ? link.Time.GetElapsedTime(at) : null, last.Error, last.Notes);
             return round with { Notes = RoundNotes.Update(round, last.Topics, link.FindContext()?.Topics ?? []) };
         }
     }
@@ -76,7 +78,9 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         }
     }
 
-    /// <summary>Completes when a round that began after this call has succeeded, or has found the mirror paused.</summary>
+    /// <summary>
+    /// Completes when a round that began after this call has succeeded, or has found the mirror paused.
+    /// </summary>
     /// <param name="skipPause">Ends the pause before that round.</param>
     public async Task WhenRoundCompletesAsync(bool skipPause)
     {
@@ -152,7 +156,8 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         }
     }
 
-    private async Task<IReadOnlyList<MirrorNote>> CheckAndCopyAsync(MirrorContext context, CancellationToken cancellation)
+    private async Task<IReadOnlyList<MirrorNote>> CheckAndCopyAsync(
+        MirrorContext context, CancellationToken cancellation)
     {
         try
         {

@@ -7,7 +7,9 @@ namespace Milena.Operations.Mirrors;
 /// <summary>The cluster's metadata about mirrors, as the node has it on which this code runs.</summary>
 public interface IMirrorHost
 {
-    /// <summary>Completes at the next change of any mirror. Take it before reading, so that no change is missed.</summary>
+    /// <summary>
+    /// Completes at the next change of any mirror. Take it before reading, so that no change is missed.
+    /// </summary>
     Task Changed { get; }
 
     /// <returns>Null if there is no such mirror.</returns>
@@ -22,5 +24,10 @@ public interface IMirrorHost
 /// <param name="Topics">Without the progress of their partitions.</param>
 /// <param name="Deleted">The mirrored topics that were deleted in this cluster.</param>
 public sealed record StoredMirror(
-    string Name, MirrorSettings Settings, string SourceClusterId, bool IsPaused, IReadOnlyList<MirrorTopic> Topics, IReadOnlySet<string> Deleted,
+    string Name,
+    MirrorSettings Settings,
+    string SourceClusterId,
+    bool IsPaused,
+    IReadOnlyList<MirrorTopic> Topics,
+    IReadOnlySet<string> Deleted,
     IReadOnlyDictionary<string, string> Marks);

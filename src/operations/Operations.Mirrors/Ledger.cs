@@ -9,12 +9,13 @@ namespace Milena.Operations.Mirrors;
 internal readonly record struct LedgerChange<TKey>(TKey Key, string? Value);
 
 /// <summary>
-/// Compares named values of both clusters with what the mirror copied last. A value follows the source until somebody changes or removes it here,
-/// and one that was made here is never touched.
+/// Compares named values of both clusters with what the mirror copied last. A value follows the source until somebody
+/// changes or removes it here, and one that was made here is never touched.
 /// </summary>
 /// <remarks>
-/// What was copied is kept as digests in the mirror's marks. A mark is written before its change, as <c>new/former</c>, and confirmed after it. So a
-/// supervisor that dies in between leaves no copy that looks made here, and no missing copy that looks removed here.
+/// What was copied is kept as digests in the mirror's marks. A mark is written before its change, as <c>new/former</c>,
+/// and confirmed after it. So a supervisor that dies in between leaves no copy that looks made here, and no missing
+/// copy that looks removed here.
 /// </remarks>
 internal sealed class Ledger<TKey>
     where TKey : notnull
@@ -76,7 +77,9 @@ internal sealed class Ledger<TKey>
         var rejected = new List<(TKey, ClientException)>();
         foreach (var chunk in changes.Chunk(MarksAtOnce))
         {
-            await StoreMarksAsync(chunk.ToDictionary(change => _getMarkName(change.Key), FormatPendingMark), cancellation).ConfigureAwait(false);
+            await StoreMarksAsync(
+                chunk.ToDictionary(change => _getMarkName(change.Key), FormatPendingMark),
+                cancellation).ConfigureAwait(false);
             var done = new Dictionary<string, string?>();
             foreach (var change in chunk)
             {
@@ -148,7 +151,9 @@ internal sealed class Ledger<TKey>
 
     private async Task StoreMarksAsync(Dictionary<string, string?> marks, CancellationToken cancellation)
     {
-        foreach (var chunk in marks.Where(mark => mark.Value != _marks.GetValueOrDefault(mark.Key)).ToList().Chunk(MarksAtOnce))
+        foreach (var chunk in marks.Where(mark => mark.Value != _marks.GetValueOrDefault(mark.Key))
+            .ToList()
+            .Chunk(MarksAtOnce))
         {
             await _context.MarkAsync(chunk.ToDictionary(), cancellation).ConfigureAwait(false);
             foreach (var (name, value) in chunk)

@@ -38,7 +38,8 @@ public sealed class MirrorContext
     internal StoredMirror Stored { get; }
 
     /// <inheritdoc cref="MirrorLink.VerifiedEnds"/>
-    internal IDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds => _link.VerifiedEnds;
+    internal IDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds =>
+        _link.VerifiedEnds;
 
     /// <inheritdoc cref="MirrorLink.RejectedTopics"/>
     internal IReadOnlySet<string> RejectedTopics
@@ -49,7 +50,8 @@ public sealed class MirrorContext
 
     /// <summary>Changes the state of all these topics, or of none.</summary>
     /// <exception cref="ClientException">The state of one has changed since it was read.</exception>
-    public Task MoveAsync(IReadOnlyList<MirrorTopic> topics, MirrorState to, string? note, CancellationToken cancellation) =>
+    public Task MoveAsync(
+        IReadOnlyList<MirrorTopic> topics, MirrorState to, string? note, CancellationToken cancellation) =>
         MoveAsync(topics.Select(topic => ToAlteredTopic(topic, note)), to, cancellation);
 
     /// <summary>Stores small facts about a topic. A null value removes one.</summary>
@@ -57,7 +59,10 @@ public sealed class MirrorContext
     public Task MarkAsync(MirrorTopic topic, IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
     {
         var alteredTopic = ToAlteredTopic(topic);
-        alteredTopic.Values = [.. marks.Select(mark => new AlterMirrorRequest.NamedValue { Name = mark.Key, Value = mark.Value })];
+        alteredTopic.Values =
+        [
+            .. marks.Select(mark => new AlterMirrorRequest.NamedValue { Name = mark.Key, Value = mark.Value }),
+        ];
         return ChangeAsync(MirrorAction.Mark, new() { Topics = [alteredTopic] }, cancellation);
     }
 
@@ -65,7 +70,8 @@ public sealed class MirrorContext
     public async Task MarkAsync(IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
     {
         const int PerRequest = 500;
-        foreach (var chunk in marks.Select(mark => new AlterMirrorRequest.Setting { Name = mark.Key, Value = mark.Value }).Chunk(PerRequest))
+        foreach (var chunk in marks.Select(
+            mark => new AlterMirrorRequest.Setting { Name = mark.Key, Value = mark.Value }).Chunk(PerRequest))
         {
             await ChangeAsync(MirrorAction.Mark, new() { Settings = [.. chunk] }, cancellation);
         }
@@ -90,7 +96,8 @@ public sealed class MirrorContext
     internal static AlterMirrorRequest.AlteredTopic ToAlteredTopic(MirrorTopic topic, string? note = null) =>
         new() { Name = topic.Name, TopicId = topic.Id, Epoch = topic.Epoch, Note = note };
 
-    internal Task MoveAsync(IEnumerable<AlterMirrorRequest.AlteredTopic> topics, MirrorState to, CancellationToken cancellation) =>
+    internal Task MoveAsync(
+        IEnumerable<AlterMirrorRequest.AlteredTopic> topics, MirrorState to, CancellationToken cancellation) =>
         ChangeAsync(MirrorAction.Move, new() { State = (sbyte)to, Topics = [.. topics] }, cancellation);
 
     internal Task ChangeAsync(MirrorAction action, AlterMirrorRequest request, CancellationToken cancellation)

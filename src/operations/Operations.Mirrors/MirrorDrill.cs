@@ -22,13 +22,23 @@ public readonly record struct OffsetSpan(long First, long Last)
 /// <param name="Repeated">Records that it has processed at the source, and would get again.</param>
 /// <param name="Lost">Records that it has processed at the source, and that this cluster lacks.</param>
 public sealed record DrilledPosition(
-    string Kind, string Name, TopicPartition Partition, long? SourceOffset, long? ContinuesAt, OffsetSpan? Repeated, OffsetSpan? Lost);
+    string Kind,
+    string Name,
+    TopicPartition Partition,
+    long? SourceOffset,
+    long? ContinuesAt,
+    OffsetSpan? Repeated,
+    OffsetSpan? Lost);
 
 /// <summary>What a forced cutover of all topics that follow would lose or repeat now.</summary>
-/// <param name="Notes">What the copiers report about topics that are not mirrored, and about groups, connectors and queries.</param>
+/// <param name="Notes">
+/// What the copiers report about topics that are not mirrored, and about groups, connectors and queries.
+/// </param>
 /// <param name="Unknown">What the drill cannot know, in sentences.</param>
 public sealed record MirrorDrill(
-    IReadOnlyList<MirrorGap> Partitions, IReadOnlyList<DrilledPosition> Positions, IReadOnlyList<(string Kind, MirrorNote Note)> Notes,
+    IReadOnlyList<MirrorGap> Partitions,
+    IReadOnlyList<DrilledPosition> Positions,
+    IReadOnlyList<(string Kind, MirrorNote Note)> Notes,
     IReadOnlyList<string> Unknown)
 {
     private const string QueryInfix = "query_";
@@ -44,23 +54,30 @@ public sealed record MirrorDrill(
     private static readonly (string Kind, string Setting)[] PositionRounds =
         [("groups", "groups"), (Connectors, "connect.url"), (Statements, "sql.service.id")];
 
-    /// <summary>What the operator has to do after a forced cutover, in sentences. The copiers' notes describe a planned one.</summary>
+    /// <summary>
+    /// What the operator has to do after a forced cutover, in sentences. The copiers' notes describe a planned one.
+    /// </summary>
     public static IEnumerable<string> NextStepsOf(MirrorDescription mirror) =>
-        PositionRounds.Where(round => IsSet(mirror, round.Setting)).Select(round => NextStepOf(round.Kind)).OfType<string>();
+        PositionRounds.Where(round => IsSet(mirror, round.Setting))
+            .Select(round => NextStepOf(round.Kind))
+            .OfType<string>();
 
     /// <inheritdoc cref="NextStepsOf"/>
     public IReadOnlyList<string> NextSteps { get; init; } = [];
 
     /// <summary>Asks this cluster alone, and changes nothing.</summary>
     /// <exception cref="ClientException">There is no such mirror, or the cluster does not respond.</exception>
-    public static async Task<MirrorDrill> RunAsync(MilenaClient own, string name, CancellationToken cancellation = default)
+    public static async Task<MirrorDrill> RunAsync(
+        MilenaClient own, string name, CancellationToken cancellation = default)
     {
         var mirror = (await own.Admin.DescribeMirrorsAsync(name, cancellation))[0];
         var topics = mirror.Topics.Where(topic => topic.State < MirrorState.Switched).ToList();
         var gaps = await own.Admin.FindMirrorGapsAsync(topics, cancellation);
-        var starts = await PartitionOffsets.FindAsync(own, [.. gaps.Select(gap => gap.Partition)], OffsetSpec.Earliest, cancellation);
+        var starts = await PartitionOffsets.FindAsync(
+            own, [.. gaps.Select(gap => gap.Partition)], OffsetSpec.Earliest, cancellation);
         var bounds = gaps.Where(gap => gap.EndOffset is not null && starts.ContainsKey(gap.Partition))
-            .ToDictionary(gap => gap.Partition, gap => new PartitionBounds(starts[gap.Partition], gap.EndOffset!.Value));
+            .ToDictionary(
+                gap => gap.Partition, gap => new PartitionBounds(starts[gap.Partition], gap.EndOffset!.Value));
         List<(string Kind, MirrorNote Note)> notes =
         [
             .. from round in mirror.Rounds
@@ -68,13 +85,18 @@ public sealed record MirrorDrill(
                where IsRelevantNote(round, note)
                select (round.Kind, note),
         ];
-        var connectors = notes.Where(note => note.Kind == Connectors).Select(note => GroupOutputs.SinkPrefix + note.Note.Subject).ToHashSet();
+        var connectors = notes.Where(note => note.Kind == Connectors)
+            .Select(note => GroupOutputs.SinkPrefix + note.Note.Subject)
+            .ToHashSet();
         var errors = new Dictionary<string, ClientException>();
         var positions = new List<DrilledPosition>();
-        foreach (var (chunk, areShare) in OffsetTransfer.ChunkGroupsByKind(await own.Admin.ListGroupsAsync(cancellation: cancellation)))
+        foreach (var (chunk, areShare) in OffsetTransfer.ChunkGroupsByKind(
+            await own.Admin.ListGroupsAsync(cancellation: cancellation)))
         {
-            var groups = await LocalGroup.ReadAsync(own.Admin, chunk.Select(group => group.Id), areShare, errors, cancellation);
-            positions.AddRange(groups.SelectMany(group => PredictPositions(group, connectors.Contains(group.Id), topics, bounds)));
+            var groups =
+                await LocalGroup.ReadAsync(own.Admin, chunk.Select(group => group.Id), areShare, errors, cancellation);
+            positions.AddRange(
+                groups.SelectMany(group => PredictPositions(group, connectors.Contains(group.Id), topics, bounds)));
         }
 
         // A reader's offset may be newer than the last end that the source has reported to the partition's leader.
@@ -97,7 +119,9 @@ public sealed record MirrorDrill(
         };
     }
 
-    /// <summary>What some topics lack, including the records that only the offsets of the source's groups prove.</summary>
+    /// <summary>
+    /// What some topics lack, including the records that only the offsets of the source's groups prove.
+    /// </summary>
     /// <param name="topics">As the brokers have described them just now.</param>
     /// <returns>The gaps, and a sentence if the offsets could not be read.</returns>
     public static async Task<(IReadOnlyList<MirrorGap> Gaps, string? Warning)> FindGapsAsync(
@@ -110,10 +134,12 @@ public sealed record MirrorDrill(
             var gaps = (await RunAsync(own, name, limit.Token)).Partitions.ToLookup(gap => gap.Partition.Topic);
             return ([.. topics.SelectMany(topic => gaps[topic.Name])], null);
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
             var reason = limit.IsCancellationRequested ? "Reading them took too long." : e.Message;
-            return (await own.Admin.FindMirrorGapsAsync(topics, cancellation), $"The offsets of groups may show more missing records. {reason}");
+            return (await own.Admin.FindMirrorGapsAsync(topics, cancellation),
+                $"The offsets of groups may show more missing records. {reason}");
         }
     }
 
@@ -122,7 +148,8 @@ public sealed record MirrorDrill(
     {
         Connectors => "Copied connectors stay stopped until they are started, and may repeat records. If the source is lost, start each with: "
             + $"milena connect apply NAME --unset {ListedConnector.MarkSetting}; milena connect resume NAME",
-        Statements => "If the source is lost, copied queries stay paused until they are started. Start each with: RESUME ID;",
+        Statements =>
+            "If the source is lost, copied queries stay paused until they are started. Start each with: RESUME ID;",
         _ => null,
     };
 
@@ -138,7 +165,10 @@ public sealed record MirrorDrill(
 
     /// <summary>Leaves out the positions of this cluster's own readers, unless the cutover would move them.</summary>
     private static IEnumerable<DrilledPosition> PredictPositions(
-        LocalGroup group, bool isConnector, List<MirrorTopic> topics, Dictionary<TopicPartition, PartitionBounds> bounds)
+        LocalGroup group,
+        bool isConnector,
+        List<MirrorTopic> topics,
+        Dictionary<TopicPartition, PartitionBounds> bounds)
     {
         var (kind, name) = ClassifyGroup(group, isConnector);
         var read = group.Offsets.Keys.ToLookup(partition => partition.Topic);
@@ -147,7 +177,9 @@ public sealed record MirrorDrill(
             foreach (var partition in read[topic.Name].Concat(OffsetCut.FindUnread(topic, group, isForced: true)))
             {
                 var here = group.Offsets.GetValueOrDefault(partition);
-                long? next = bounds.TryGetValue(partition, out var known) ? PositionRule.AtSwitch(here?.Offset, known) : null;
+                long? next = bounds.TryGetValue(partition, out var known)
+                    ? PositionRule.AtSwitch(here?.Offset, known)
+                    : null;
                 long? source = here?.SourceOffset >= 0 ? here.SourceOffset : null;
                 // The mirror sets a sink's offsets through its worker, so they look like a client's.
                 var isMirrored = isConnector || here is null || !OffsetChoice.HasMovedHere(here, long.MaxValue);
@@ -186,12 +218,16 @@ public sealed record MirrorDrill(
     }
 
     /// <summary>A setting whose value is hidden has null.</summary>
-    private static bool IsSet(MirrorDescription mirror, string setting) => mirror.Settings.TryGetValue(setting, out var value) && value != "";
+    private static bool IsSet(MirrorDescription mirror, string setting) =>
+        mirror.Settings.TryGetValue(setting, out var value) && value != "";
 
     private static IEnumerable<string> DescribeUnknownPositions(List<DrilledPosition> positions)
     {
         var sinks = positions.Where(position => position.Kind == Connector).GroupBy(position => position.Name)
-            .Where(sink => sink.All(position => position.SourceOffset is null)).Select(sink => sink.Key).Order(StringComparer.Ordinal).ToList();
+            .Where(sink => sink.All(position => position.SourceOffset is null))
+            .Select(sink => sink.Key)
+            .Order(StringComparer.Ordinal)
+            .ToList();
         if (sinks.Count > 0)
         {
             yield return $"What these sinks would lose or repeat is not known: {Diagnostics.Checks.Names(sinks)}. "
@@ -208,7 +244,8 @@ public sealed record MirrorDrill(
     {
         var stale = topics
             .Where(topic => topic.IsPaused
-                || topic.Partitions.Count(partition => MirrorTopicStatus.RecordsBehindOf(partition) is not null) < topic.PartitionCount)
+                || topic.Partitions.Count(partition => MirrorTopicStatus.RecordsBehindOf(partition) is not null)
+                    < topic.PartitionCount)
             .Select(topic => topic.Name).ToList();
         if (stale.Count > 0)
         {

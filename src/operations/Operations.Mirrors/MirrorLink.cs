@@ -7,9 +7,12 @@ namespace Milena.Operations.Mirrors;
 
 /// <summary>A node's clients for one mirror. They serve until the mirror's settings change.</summary>
 /// <param name="own">A client of this cluster. The link disposes it.</param>
-public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClient own, TimeProvider time, ILogger log) : IAsyncDisposable
+public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClient own, TimeProvider time, ILogger log)
+    : IAsyncDisposable
 {
-    /// <summary>Shorter than a request's default timeout, so that the operator who starts a mirror hears the reason.</summary>
+    /// <summary>
+    /// Shorter than a request's default timeout, so that the operator who starts a mirror hears the reason.
+    /// </summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(15);
 
     private readonly Lock _gate = new();
@@ -29,12 +32,15 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
     internal ILogger Log => log;
 
     /// <summary>By topic id: up to which offsets failback has found both clusters to agree since a cutover.</summary>
-    internal ConcurrentDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds { get; } = new();
+    internal ConcurrentDictionary<Guid, (DateTimeOffset SwitchedAt, IReadOnlyList<long> Ends)> VerifiedEnds { get; } =
+        new();
 
     /// <summary>The chosen topics that the last round could not mirror.</summary>
     internal IReadOnlySet<string> RejectedTopics { get; set; } = new HashSet<string>();
 
-    /// <summary>Made at its first use, so that a missing certificate file fails a round, and the next round tries again.</summary>
+    /// <summary>
+    /// Made at its first use, so that a missing certificate file fails a round, and the next round tries again.
+    /// </summary>
     internal MilenaClient Source
     {
         get
@@ -57,9 +63,12 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
             await using var source = ConnectToSource(settings, Timeout / 2);
             var id = await GetClusterIdAsync(source, limit.Token);
             var topics = await source.Admin.ListTopicsAsync(cancellation: limit.Token);
-            return (id, [.. topics.Select(topic => topic.Name).Where(settings.TakesTopic).Order(StringComparer.Ordinal)]);
+            return (id,
+                [.. topics.Select(topic => topic.Name).Where(settings.TakesTopic).Order(StringComparer.Ordinal)]);
         }
-        catch (Exception e) when (e is ClientException or FormatException or IOException or OperationCanceledException or NotSupportedException)
+        catch (Exception e)
+            when (e is ClientException or FormatException or IOException or OperationCanceledException
+                or NotSupportedException)
         {
             var reason = e switch
             {
@@ -67,7 +76,8 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
                 NotSupportedException => $"{e.Message} The address may be a controller's: name a listener for clients, of Kafka 2.4 or later.",
                 _ => e.Message,
             };
-            throw new MirrorRejectedException(settings.Hide($"This cluster's broker cannot use the source at {settings.Servers}. {reason}"));
+            throw new MirrorRejectedException(
+                settings.Hide($"This cluster's broker cannot use the source at {settings.Servers}. {reason}"));
         }
     }
 
@@ -105,5 +115,10 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
     private static MilenaClient ConnectToSource(MirrorSettings settings, TimeSpan timeout) => MilenaClient.Connect(
         new TcpTransport(settings.Security),
         settings.Servers,
-        new ClientOptions { ClientId = settings.Find("client.id") ?? "milena-mirror", AllowTopicCreation = false, CallTimeout = timeout });
+        new ClientOptions
+        {
+            ClientId = settings.Find("client.id") ?? "milena-mirror",
+            AllowTopicCreation = false,
+            CallTimeout = timeout,
+        });
 }

@@ -4,7 +4,8 @@ namespace Milena.Operations.Mirrors;
 
 internal static partial class MirrorLog
 {
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Mirror {Mirror} cannot copy {Kind}, and keeps trying: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "Mirror {Mirror} cannot copy {Kind}, and keeps trying: {Reason}")]
     public static partial void RoundFailed(ILogger log, string mirror, string kind, string reason);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "Mirror {Mirror} copies {Kind} again")]
@@ -16,9 +17,11 @@ internal static partial class MirrorLog
     [LoggerMessage(Level = LogLevel.Warning, Message = "Mirror {Mirror} does not cut over {Topics}: {Reason}")]
     public static partial void NotSwitched(ILogger log, string mirror, string topics, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Mirror {Mirror} cannot give the source the forks of {Topic}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "Mirror {Mirror} cannot give the source the forks of {Topic}: {Reason}")]
     public static partial void ForksNotReturned(ILogger log, string mirror, string topic, string reason);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "Mirror {Mirror} was interrupted, and continues in {Pause}: {Reason}")]
+    [LoggerMessage(
+        Level = LogLevel.Warning, Message = "Mirror {Mirror} was interrupted, and continues in {Pause}: {Reason}")]
     public static partial void Interrupted(ILogger log, string mirror, TimeSpan pause, string reason);
 }

@@ -4,23 +4,38 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>The operator's side of handing topics back. The cluster carries it out, whether or not the caller stays.</summary>
+/// <summary>
+/// The operator's side of handing topics back. The cluster carries it out, whether or not the caller stays.
+/// </summary>
 public static class MirrorReturns
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     extension(AdminClient admin)
     {
-        /// <summary>Shuts writers out of topics, and waits until they follow the source again. Topics that follow already are left alone.</summary>
+        /// <summary>
+        /// Shuts writers out of topics, and waits until they follow the source again. Topics that follow already are
+        /// left alone.
+        /// </summary>
         /// <returns>The topics that were handed back, with their notes.</returns>
-        /// <exception cref="MirrorRejectedException">Some cannot be handed back, and take writes here again. The others follow.</exception>
-        /// <exception cref="TimeoutException">Some are still being handed back. The message says how far they are.</exception>
+        /// <exception cref="MirrorRejectedException">
+        /// Some cannot be handed back, and take writes here again. The others follow.
+        /// </exception>
+        /// <exception cref="TimeoutException">
+        /// Some are still being handed back. The message says how far they are.
+        /// </exception>
         public async Task<IReadOnlyList<MirrorTopic>> HandBackMirrorTopicsAsync(
-            string name, IEnumerable<string> topics, TimeSpan timeout, bool validateOnly = false, CancellationToken cancellation = default)
+            string name,
+            IEnumerable<string> topics,
+            TimeSpan timeout,
+            bool validateOnly = false,
+            CancellationToken cancellation = default)
         {
             var waited = Stopwatch.StartNew();
-            var before = (await admin.DescribeMirrorsAsync(name, cancellation))[0].Topics.ToDictionary(topic => topic.Name);
-            var names = topics.Where(topic => before.GetValueOrDefault(topic)?.State != MirrorState.Following).ToHashSet();
+            var before = (await admin.DescribeMirrorsAsync(name, cancellation))[0].Topics.ToDictionary(
+                topic => topic.Name);
+            var names = topics.Where(topic => before.GetValueOrDefault(topic)?.State != MirrorState.Following)
+                .ToHashSet();
             if (names.Count > 0)
             {
                 await admin.ReturnMirrorTopicsAsync(name, names, finish: true, validateOnly, cancellation);
@@ -30,7 +45,8 @@ public static class MirrorReturns
             {
                 var mirror = (await admin.DescribeMirrorsAsync(name, cancellation))[0];
 
-                var unfinished = mirror.Topics.Where(topic => names.Contains(topic.Name) && topic.State != MirrorState.Following).ToList();
+                var unfinished = mirror.Topics.Where(
+                    topic => names.Contains(topic.Name) && topic.State != MirrorState.Following).ToList();
                 var inProgress = unfinished.FindAll(IsInProgress);
                 var errors = unfinished
                     .Where(topic => !IsInProgress(topic))

@@ -4,7 +4,9 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Does all the work of one mirror except fetching records: it runs the copiers, and carries out switches.</summary>
+/// <summary>
+/// Does all the work of one mirror except fetching records: it runs the copiers, and carries out switches.
+/// </summary>
 /// <remarks>It keeps nothing that another supervisor would need, so it may be disposed at any moment.</remarks>
 public sealed class MirrorSupervisor : IAsyncDisposable
 {
@@ -22,8 +24,15 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     {
         _link = link;
         _copiers = [.. MirrorCopiers.Create(), .. more];
-        _runs = [.. _copiers.Where(copier => copier.IsWanted(link.Settings)).Select(copier => new CopierRun(copier, link))];
-        _loops = [.. _runs.Select(run => StartSupervised(() => run.RunAsync(_stopping.Token))), StartSupervised(WatchSwitchesAsync)];
+        _runs =
+        [
+            .. _copiers.Where(copier => copier.IsWanted(link.Settings)).Select(copier => new CopierRun(copier, link)),
+        ];
+        _loops =
+        [
+            .. _runs.Select(run => StartSupervised(() => run.RunAsync(_stopping.Token))),
+            StartSupervised(WatchSwitchesAsync),
+        ];
     }
 
     public IEnumerable<MirrorRound> Rounds => _runs.Select(run => run.Round);
@@ -32,7 +41,9 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     /// <param name="kind">The <see cref="IMirrorCopier.Kind"/>; null for all copiers.</param>
     /// <remarks>The task stays incomplete if the supervisor is disposed first.</remarks>
     internal Task WhenRoundCompletesAsync(string? kind, bool skipPause) =>
-        Task.WhenAll(_runs.Where(run => kind is null || run.Copier.Kind == kind).Select(run => run.WhenRoundCompletesAsync(skipPause)));
+        Task.WhenAll(
+            _runs.Where(run => kind is null || run.Copier.Kind == kind)
+                .Select(run => run.WhenRoundCompletesAsync(skipPause)));
 
     public async ValueTask DisposeAsync()
     {
@@ -57,7 +68,8 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     }
 
     private Task StartSupervised(Func<Task> loop) =>
-        SupervisedLoop.Restarts((error, pause) => MirrorLog.Interrupted(_link.Log, _link.Name, pause, _link.Settings.Hide(error.Message)))
+        SupervisedLoop.Restarts(
+            (error, pause) => MirrorLog.Interrupted(_link.Log, _link.Name, pause, _link.Settings.Hide(error.Message)))
             .Start(loop, _stopping.Token);
 
     /// <summary>Each cutover runs by itself, so that one that waits for records holds up no other.</summary>
@@ -71,8 +83,11 @@ public sealed class MirrorSupervisor : IAsyncDisposable
                 _switches.Remove(ended.Key);
             }
 
-            var switchingTopics = (_link.FindContext()?.Topics ?? []).Where(topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing);
-            foreach (var id in switchingTopics.Select(topic => topic.Marks[MirrorMarks.Switch]).Except(_switches.Keys).ToList())
+            var switchingTopics = (_link.FindContext()?.Topics ?? [])
+                .Where(topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing);
+            foreach (var id in switchingTopics.Select(topic => topic.Marks[MirrorMarks.Switch])
+                .Except(_switches.Keys)
+                .ToList())
             {
                 var run = new SwitchRun(id, _link, _runs, _finishing);
                 _switches[id] = StartSupervised(() => run.RunAsync(_stopping.Token));

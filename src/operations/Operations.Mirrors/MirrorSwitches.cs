@@ -12,7 +12,9 @@ namespace Milena.Operations.Mirrors;
 /// <param name="Since">What was written to the source after this time may be missing; null if all may be.</param>
 public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? Missing, DateTimeOffset? Since)
 {
-    /// <summary>The first offset of the transactions that are open here, which the cutover aborts; null if there are none.</summary>
+    /// <summary>
+    /// The first offset of the transactions that are open here, which the cutover aborts; null if there are none.
+    /// </summary>
     public long? AbortedFrom { get; init; }
 
     /// <summary>The offsets that are known to be missing; null for none.</summary>
@@ -24,18 +26,23 @@ public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? 
         var sentences = new List<string>();
         if (gaps.Min(gap => gap.Since) is { } since)
         {
-            sentences.Add(string.Create(CultureInfo.InvariantCulture, $"Records that the source got after {since.UtcDateTime:u} may be missing."));
+            sentences.Add(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Records that the source got after {since.UtcDateTime:u} may be missing."));
         }
 
         if (gaps.Where(gap => gap.Missing > 0).ToList() is { Count: > 0 } known)
         {
-            sentences.Add($"At least {known.Sum(gap => gap.Missing)} are missing, in {FormatPartitions(known)}: offsets "
-                + $"{string.Join(", ", known.Select(gap => $"{gap.MissingOffsets?.First} to {gap.MissingOffsets?.Last}"))}.");
+            sentences.Add(
+                $"At least {known.Sum(gap => gap.Missing)} are missing, in {FormatPartitions(known)}: offsets "
+                    + $"{string.Join(", ", known.Select(gap => $"{gap.MissingOffsets?.First} to {gap.MissingOffsets?.Last}"))}.");
         }
 
         if (gaps.Where(gap => gap.AbortedFrom is not null).ToList() is { Count: > 0 } aborted)
         {
-            sentences.Add($"Transactions are aborted in {FormatPartitions(aborted)}, from offset {string.Join(", ", aborted.Select(gap => gap.AbortedFrom))}.");
+            sentences.Add(
+                $"Transactions are aborted in {FormatPartitions(aborted)}, from offset {string.Join(", ", aborted.Select(gap => gap.AbortedFrom))}.");
         }
 
         if (gaps.Where(gap => gap.Since is null).ToList() is { Count: > 0 } unknown)
@@ -63,14 +70,20 @@ public static class MirrorSwitches
         /// <returns>The topics, which take writes.</returns>
         /// <exception cref="MirrorRejectedException">The topics follow as before.</exception>
         public async Task<IReadOnlyList<MirrorTopic>> SwitchMirrorAsync(
-            string name, IEnumerable<string> topics, bool now, TimeSpan timeout, CancellationToken cancellation = default)
+            string name,
+            IEnumerable<string> topics,
+            bool now,
+            TimeSpan timeout,
+            CancellationToken cancellation = default)
         {
             var names = topics.ToHashSet();
-            var before = (await admin.DescribeMirrorsAsync(name, cancellation))[0].Topics.ToDictionary(topic => topic.Id, topic => topic.Epoch);
+            var before = (await admin.DescribeMirrorsAsync(name, cancellation))[0].Topics.ToDictionary(
+                topic => topic.Id, topic => topic.Epoch);
             await admin.BeginMirrorSwitchAsync(name, names, now, timeout, cancellation: cancellation);
             while (true)
             {
-                var found = (await admin.DescribeMirrorsAsync(name, cancellation))[0].Topics.Where(topic => names.Contains(topic.Name)).ToList();
+                var found = (await admin.DescribeMirrorsAsync(name, cancellation))[0].Topics.Where(
+                    topic => names.Contains(topic.Name)).ToList();
                 if (names.Except(found.Select(topic => topic.Name)).FirstOrDefault() is { } deleted)
                 {
                     throw new MirrorRejectedException($"The topic '{deleted}' was deleted meanwhile.");
@@ -87,7 +100,8 @@ public static class MirrorSwitches
                     && topic.Epoch > before.GetValueOrDefault(topic.Id));
                 if (rejected is not null)
                 {
-                    throw new MirrorRejectedException(rejected.Note ?? $"The topic '{rejected.Name}' is {rejected.State} by now.");
+                    throw new MirrorRejectedException(
+                        rejected.Note ?? $"The topic '{rejected.Name}' is {rejected.State} by now.");
                 }
 
                 await Task.Delay(PollInterval, cancellation);
@@ -96,16 +110,19 @@ public static class MirrorSwitches
 
         /// <summary>Finds what each partition of some topics may lack.</summary>
         /// <param name="topics">As the brokers have described them just now.</param>
-        public async Task<IReadOnlyList<MirrorGap>> FindMirrorGapsAsync(IEnumerable<MirrorTopic> topics, CancellationToken cancellation = default)
+        public async Task<IReadOnlyList<MirrorGap>> FindMirrorGapsAsync(
+            IEnumerable<MirrorTopic> topics, CancellationToken cancellation = default)
         {
             var now = DateTimeOffset.UtcNow;
             var gaps = topics.SelectMany(topic => GetReportedGaps(topic, now)).ToList();
             var open = topics.SelectMany(topic => topic.Partitions.Where(partition => partition.HasOpenTransaction)
                 .Select(partition => new TopicPartition(topic.Name, partition.Partition)));
-            var stable = await admin.ListOffsetsAsync(open.ToDictionary(partition => partition, _ => OffsetSpec.Latest), true, cancellation);
+            var stable = await admin.ListOffsetsAsync(
+                open.ToDictionary(partition => partition, _ => OffsetSpec.Latest), true, cancellation);
             // A leader that began after the source was lost knows only the time of its newest record.
             var newest = await admin.ListOffsetsAsync(
-                gaps.Where(gap => gap is { Since: null, EndOffset: > 0 }).ToDictionary(gap => gap.Partition, _ => OffsetSpec.MaxTimestamp),
+                gaps.Where(gap => gap is { Since: null, EndOffset: > 0 })
+                    .ToDictionary(gap => gap.Partition, _ => OffsetSpec.MaxTimestamp),
                 cancellation: cancellation);
             return gaps.ConvertAll(gap => gap with
             {

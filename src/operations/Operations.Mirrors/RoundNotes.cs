@@ -9,16 +9,19 @@ internal static class RoundNotes
 {
     /// <param name="round">With the notes of the last round that succeeded.</param>
     /// <param name="seen">The topics as that round saw them.</param>
-    public static IReadOnlyList<MirrorNote> Update(MirrorRound round, IReadOnlyList<MirrorTopic> seen, IReadOnlyList<MirrorTopic> topics)
+    public static IReadOnlyList<MirrorNote> Update(
+        MirrorRound round, IReadOnlyList<MirrorTopic> seen, IReadOnlyList<MirrorTopic> topics)
     {
         if (round.Kind == RoundKinds.Back)
         {
             var begun = seen.Where(topic => topic.State == MirrorState.Switched).Select(topic => topic.Name)
-                .Intersect(topics.Where(topic => topic.State > MirrorState.Switched).Select(topic => topic.Name)).ToHashSet();
+                .Intersect(topics.Where(topic => topic.State > MirrorState.Switched).Select(topic => topic.Name))
+                .ToHashSet();
             return [.. round.Notes.Where(note => !begun.Contains(note.Subject))];
         }
 
-        var hasFailedOver = topics.Any(topic => topic.IsForced) && topics.All(topic => topic.State >= MirrorState.Switched);
+        var hasFailedOver = topics.Any(topic => topic.IsForced)
+            && topics.All(topic => topic.State >= MirrorState.Switched);
         var isOutdated = round.Error is not null || seen.Any(topic => topic.State < MirrorState.Switched);
         if (hasFailedOver && isOutdated && MirrorDrill.NextStepOf(round.Kind) is { } step)
         {

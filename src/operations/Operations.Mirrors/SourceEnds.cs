@@ -9,14 +9,16 @@ internal sealed record SourceEnds(IReadOnlyDictionary<TopicPartition, long> Offs
 {
     /// <exception cref="MirrorRejectedException">The source no longer has one of the topics.</exception>
     /// <exception cref="ClientException">The source does not respond.</exception>
-    public static async Task<SourceEnds> ReadAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    public static async Task<SourceEnds> ReadAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var admin = context.Source.Admin;
         await context.CheckSourceAsync(cancellation);
         var described = await admin.DescribeTopicsAsync(topics.Select(topic => topic.Name), cancellation: cancellation);
         if (topics.FirstOrDefault(topic => TopicCopier.IsGone(topic, described)) is { } gone)
         {
-            throw new MirrorRejectedException($"The source's topic '{gone.Name}' was deleted. To keep its records here, cut over with --now.");
+            throw new MirrorRejectedException(
+                $"The source's topic '{gone.Name}' was deleted. To keep its records here, cut over with --now.");
         }
 
         var wanted = topics.SelectMany(topic =>
@@ -26,11 +28,14 @@ internal sealed record SourceEnds(IReadOnlyDictionary<TopicPartition, long> Offs
         var ends = await admin.ListOffsetsAsync(wanted, readCommitted: false, cancellation);
         return new SourceEnds(
             wanted.Keys.ToDictionary(partition => partition, partition => ends[partition].Offset ?? -1),
-            wanted.Keys.Where(partition => stable[partition].Offset != ends[partition].Offset).Cast<TopicPartition?>().FirstOrDefault());
+            wanted.Keys.Where(partition => stable[partition].Offset != ends[partition].Offset)
+                .Cast<TopicPartition?>()
+                .FirstOrDefault());
     }
 
     /// <returns>The topics that have got records or partitions since an earlier look.</returns>
-    public List<string> MovedSince(SourceEnds earlier) => [.. Offsets.Except(earlier.Offsets).Select(end => end.Key.Topic).Distinct()];
+    public List<string> MovedSince(SourceEnds earlier) =>
+        [.. Offsets.Except(earlier.Offsets).Select(end => end.Key.Topic).Distinct()];
 
     /// <summary>Why these topics do not end here where they end at the source, with no transaction open.</summary>
     /// <param name="topics">With the progress of their partitions.</param>
@@ -45,7 +50,9 @@ internal sealed record SourceEnds(IReadOnlyDictionary<TopicPartition, long> Offs
         var localPartitions = topics.SelectMany(topic => topic.Partitions,
             (topic, partition) => (Name: new TopicPartition(topic.Name, partition.Partition), Progress: partition))
             .ToDictionary(entry => entry.Name, entry => entry.Progress);
-        return Offsets.Select(end => DescribeDifference($"{end.Key.Topic}:{end.Key.Partition}", end.Value, localPartitions.GetValueOrDefault(end.Key)))
+        return Offsets.Select(
+            end => DescribeDifference(
+                $"{end.Key.Topic}:{end.Key.Partition}", end.Value, localPartitions.GetValueOrDefault(end.Key)))
             .FirstOrDefault(difference => difference is not null);
     }
 

@@ -6,8 +6,13 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Carries one cutover from whatever state its topics have to its end: all are switched, or all follow again with a note.</summary>
-/// <remarks>Each step is a compare-and-set at the controller. After a failure, <see cref="RunAsync"/> may be called again.</remarks>
+/// <summary>
+/// Carries one cutover from whatever state its topics have to its end: all are switched, or all follow again with a
+/// note.
+/// </summary>
+/// <remarks>
+/// Each step is a compare-and-set at the controller. After a failure, <see cref="RunAsync"/> may be called again.
+/// </remarks>
 /// <param name="id">The <see cref="MirrorMarks.Switch"/> of the topics.</param>
 /// <param name="finishing">Held during the final round, of which a mirror has one at a time.</param>
 internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<CopierRun> copiers, SemaphoreSlim finishing)
@@ -16,11 +21,14 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The least time for sealing and the final round, however short the operator's timeout for the records is.</summary>
+    /// <summary>
+    /// The least time for sealing and the final round, however short the operator's timeout for the records is.
+    /// </summary>
     private static readonly TimeSpan MinSealTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a forced cutover waits for a sign of the source, and then for the copiers.</summary>
-    private static readonly (TimeSpan Source, TimeSpan Copiers) ForcedLimits = (TimeSpan.FromSeconds(2), ResponseTimeout.FromSeconds(10));
+    private static readonly (TimeSpan Source, TimeSpan Copiers) ForcedLimits =
+        (TimeSpan.FromSeconds(2), ResponseTimeout.FromSeconds(10));
 
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -48,7 +56,11 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                     // The note stays until the next cutover, so it needs its time.
                     var note = $"The cutover failed at {link.Time.GetUtcNow():u}. {error.Message}";
                     await context.MoveAsync(topics, MirrorState.Following, note, stopping);
-                    MirrorLog.NotSwitched(link.Log, link.Name, FormatTopicNames(topics.Select(topic => topic.Name)), link.Settings.Hide(error.Message));
+                    MirrorLog.NotSwitched(
+                        link.Log,
+                        link.Name,
+                        FormatTopicNames(topics.Select(topic => topic.Name)),
+                        link.Settings.Hide(error.Message));
                 }
             }
         }
@@ -75,7 +87,8 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         topics.TrueForAll(topic => topic.Partitions.Count(partition => partition.IsSealed) == topic.PartitionCount);
 
     /// <returns>The same topics, each with what the leaders report for its present state.</returns>
-    private static async Task<List<MirrorTopic>> ReadProgressAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
+    private static async Task<List<MirrorTopic>> ReadProgressAsync(
+        MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
         var reported = (await context.Own.Admin.DescribeMirrorsAsync(context.Name, cancellation))[0].Topics
             .ToDictionary(topic => (topic.Id, topic.Epoch));
@@ -106,7 +119,8 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 last = ends;
                 if (moved.Count > 0)
                 {
-                    // The last records of writers that were just stopped may still arrive. Only lasting movement means writers.
+                    // The last records of writers that were just stopped may still arrive. Only lasting movement means
+                    // writers.
                     movingSince ??= unchangedSince;
                     if (link.Time.GetElapsedTime(movingSince.Value, unchangedSince) >= quiet)
                     {
@@ -143,7 +157,8 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         var waitTimeout = GetCutoverTimeout(topics[0]) > MinSealTimeout ? GetCutoverTimeout(topics[0]) : MinSealTimeout;
         using var timeout = new CancellationTokenSource(waitTimeout, link.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping, timeout.Token);
-        var obstacle = "Not all partitions have a leader here that could make their end final. See 'milena cluster health'.";
+        var obstacle =
+            "Not all partitions have a leader here that could make their end final. See 'milena cluster health'.";
         while (IsCurrent(topics) && !timeout.IsCancellationRequested)
         {
             try
@@ -152,7 +167,8 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 if (IsSealed(ended))
                 {
                     obstacle = "The last round of copying takes too long. Try again with a longer --wait.";
-                    await RunWithCopiersPausedAsync(interrupt: false, () => RunFinalRoundAsync(topics, ended, limit.Token), limit.Token);
+                    await RunWithCopiersPausedAsync(
+                        interrupt: false, () => RunFinalRoundAsync(topics, ended, limit.Token), limit.Token);
                     return;
                 }
             }
@@ -171,7 +187,8 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     }
 
     /// <param name="ended">The topics with their final ends.</param>
-    private async Task RunFinalRoundAsync(List<MirrorTopic> topics, List<MirrorTopic> ended, CancellationToken cancellation)
+    private async Task RunFinalRoundAsync(
+        List<MirrorTopic> topics, List<MirrorTopic> ended, CancellationToken cancellation)
     {
         if (link.FindContext() is not { } context || !IsCurrent(topics))
         {
@@ -199,7 +216,9 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         await OpenForWritesAsync(context, ended, _ => null, cancellation);
     }
 
-    /// <summary>Has no time limit, because it cannot be undone: a partition without a leader could not take writes anyway.</summary>
+    /// <summary>
+    /// Has no time limit, because it cannot be undone: a partition without a leader could not take writes anyway.
+    /// </summary>
     private async Task ForceCutoverAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken stopping)
     {
         var ended = await ReadProgressAsync(context, topics, stopping);
@@ -209,9 +228,11 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             return;
         }
 
-        var storeError = await TryRunWithTimeoutAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), MinSealTimeout, stopping);
+        var storeError = await TryRunWithTimeoutAsync(
+            limit => ForcedEnds.StoreAsync(context, ended, limit), MinSealTimeout, stopping);
         var abortsWarning = storeError is null ? "" : $" Which transactions were aborted is not known: {storeError}";
-        var found = await MirrorDrill.FindGapsAsync(context.Own, context.Name, await ReadProgressAsync(context, topics, stopping), stopping);
+        var found = await MirrorDrill.FindGapsAsync(
+            context.Own, context.Name, await ReadProgressAsync(context, topics, stopping), stopping);
         var gaps = found.Gaps.ToLookup(gap => gap.Partition.Topic);
         await RunWithCopiersPausedAsync(interrupt: true, FinishAndOpenAsync, stopping);
 
@@ -219,14 +240,20 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         {
             if (link.FindContext() is { } current && IsCurrent(topics))
             {
-                var failure = $"{abortsWarning} {found.Warning}".TrimEnd() + await TryFinishAsync(current, ended, stopping);
-                await OpenForWritesAsync(current, ended, topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}", stopping);
+                var failure = $"{abortsWarning} {found.Warning}".TrimEnd()
+                    + await TryFinishAsync(current, ended, stopping);
+                await OpenForWritesAsync(
+                    current,
+                    ended,
+                    topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}",
+                    stopping);
             }
         }
     }
 
     /// <returns>Sentences about what the final round could not copy; empty if it copied all.</returns>
-    private async Task<string> TryFinishAsync(MirrorContext context, List<MirrorTopic> ended, CancellationToken stopping)
+    private async Task<string> TryFinishAsync(
+        MirrorContext context, List<MirrorTopic> ended, CancellationToken stopping)
     {
         if (await TryRunWithTimeoutAsync(context.CheckSourceAsync, ForcedLimits.Source, stopping) is not null)
         {
@@ -239,19 +266,22 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
 
         async Task<string> FinishWithoutSourceAsync(CopierRun run)
         {
-            var reason = await TryRunWithTimeoutAsync(limit => run.Copier.FinishAloneAsync(context, ended, limit), MinSealTimeout, stopping);
+            var reason = await TryRunWithTimeoutAsync(
+                limit => run.Copier.FinishAloneAsync(context, ended, limit), MinSealTimeout, stopping);
             return reason is null ? "" : $" The {run.Copier.Kind} may be ahead of the records here: {reason}";
         }
 
         async Task<string> FinishWithSourceAsync(CopierRun run)
         {
-            var reason = await TryRunWithTimeoutAsync(limit => run.Copier.FinishAsync(context, ended, limit), ForcedLimits.Copiers, stopping);
+            var reason = await TryRunWithTimeoutAsync(
+                limit => run.Copier.FinishAsync(context, ended, limit), ForcedLimits.Copiers, stopping);
             return reason is null ? "" : $" The {run.Copier.Kind} are as they were last copied: {reason}";
         }
     }
 
     /// <returns>Why the work has failed; null if it has not.</returns>
-    private async Task<string?> TryRunWithTimeoutAsync(Func<CancellationToken, Task> work, TimeSpan waitTimeout, CancellationToken stopping)
+    private async Task<string?> TryRunWithTimeoutAsync(
+        Func<CancellationToken, Task> work, TimeSpan waitTimeout, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(waitTimeout, link.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping, timeout.Token);
@@ -266,13 +296,20 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         }
     }
 
-    private async Task OpenForWritesAsync(MirrorContext context, List<MirrorTopic> ended, Func<MirrorTopic, string?> note, CancellationToken cancellation)
+    private async Task OpenForWritesAsync(
+        MirrorContext context, List<MirrorTopic> ended, Func<MirrorTopic, string?> note, CancellationToken cancellation)
     {
-        // A pause would block the failback. It ends first, because that clears the note. The controller rejects it while all is paused.
-        var paused = context.Topics.Where(topic => topic.IsPaused).IntersectBy(ended.Select(topic => topic.Id), topic => topic.Id).ToList();
+        // A pause would block the failback. It ends first, because that clears the note. The controller rejects it
+        // while all is paused.
+        var paused = context.Topics.Where(topic => topic.IsPaused)
+            .IntersectBy(ended.Select(topic => topic.Id), topic => topic.Id)
+            .ToList();
         if (paused.Count > 0 && !context.Stored.IsPaused)
         {
-            await context.ChangeAsync(MirrorAction.Resume, new() { Topics = paused.ConvertAll(topic => MirrorContext.ToAlteredTopic(topic)) }, cancellation);
+            await context.ChangeAsync(
+                MirrorAction.Resume,
+                new() { Topics = paused.ConvertAll(topic => MirrorContext.ToAlteredTopic(topic)) },
+                cancellation);
         }
 
         await context.MoveAsync(ended.Select(WithEnds), MirrorState.Switched, cancellation);
@@ -309,9 +346,15 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     }
 
     private List<MirrorTopic> SelectCutoverTopics(IEnumerable<MirrorTopic> topics) =>
-        [.. topics.Where(topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing && topic.Marks[MirrorMarks.Switch] == id)];
+        [
+            .. topics.Where(
+                topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing
+                    && topic.Marks[MirrorMarks.Switch] == id),
+        ];
 
     /// <summary>False once a topic was deleted, or a forced cutover has taken it over.</summary>
     private bool IsCurrent(List<MirrorTopic> topics) => link.FindContext() is { } now
-        && SelectCutoverTopics(now.Topics).Select(topic => (topic.Id, topic.Epoch)).SequenceEqual(topics.Select(topic => (topic.Id, topic.Epoch)));
+        && SelectCutoverTopics(now.Topics)
+            .Select(topic => (topic.Id, topic.Epoch))
+            .SequenceEqual(topics.Select(topic => (topic.Id, topic.Epoch)));
 }

@@ -7,7 +7,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Creates the topics that a mirror chooses, and gives them the partitions and settings of their sources. It deletes nothing.</summary>
+/// <summary>
+/// Creates the topics that a mirror chooses, and gives them the partitions and settings of their sources. It deletes
+/// nothing.
+/// </summary>
 internal sealed class TopicCopier : IMirrorCopier
 {
     public const string Topics = RoundKinds.Topics;
@@ -32,45 +35,64 @@ internal sealed class TopicCopier : IMirrorCopier
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var listed = (await context.Source.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)
+        var listed = (await context.Source.Admin.ListTopicsAsync(cancellation: cancellation))
+            .Select(topic => topic.Name)
             .Where(context.Settings.TakesTopic).ToHashSet();
-        var unmirrored = listed.Except(context.Topics.Select(topic => topic.Name)).Order(StringComparer.Ordinal).ToList();
+        var unmirrored = listed.Except(context.Topics.Select(topic => topic.Name))
+            .Order(StringComparer.Ordinal)
+            .ToList();
         var deletedHere = unmirrored.FindAll(context.Stored.Deleted.Contains);
         List<MirrorNote> notes =
         [
             .. deletedHere.Select(
-                name => new MirrorNote(name, $"It was deleted here. To mirror it again: milena mirror resume {context.Name} {name}")),
-            .. context.Settings.PatternsWithout(listed.Union(context.Topics.Select(topic => topic.Name)).ToHashSet()).Select(
-                pattern => new MirrorNote(pattern, "It matches no topic, or only those that are excluded, internal, or hidden from the mirror.")),
+                name => new MirrorNote(
+                    name, $"It was deleted here. To mirror it again: milena mirror resume {context.Name} {name}")),
+            .. context.Settings.PatternsWithout(
+                listed.Union(context.Topics.Select(topic => topic.Name)).ToHashSet()).Select(
+                pattern => new MirrorNote(
+                    pattern,
+                    "It matches no topic, or only those that are excluded, internal, or hidden from the mirror.")),
         ];
         await AddTopicsAsync(context, [.. unmirrored.Except(deletedHere)], notes, cancellation);
         context.RejectedTopics = notes.Where(note => note.IsWarning).Select(note => note.Subject).ToHashSet();
-        await UpdateTopicsAsync(context, [.. context.Topics.Where(topic => topic.State < MirrorState.Switched && !topic.IsPaused)], notes, cancellation);
+        await UpdateTopicsAsync(
+            context,
+            [.. context.Topics.Where(topic => topic.State < MirrorState.Switched && !topic.IsPaused)],
+            notes,
+            cancellation);
         return notes;
     }
 
     public Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
         UpdateTopicsAsync(context, topics, [], cancellation);
 
-    private static async Task AddTopicsAsync(MirrorContext context, List<string> names, List<MirrorNote> notes, CancellationToken cancellation)
+    private static async Task AddTopicsAsync(
+        MirrorContext context, List<string> names, List<MirrorNote> notes, CancellationToken cancellation)
     {
         if (names.Count == 0)
         {
             return;
         }
 
-        var conflictingNames = (await context.Own.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Intersect(names).ToList();
+        var conflictingNames = (await context.Own.Admin.ListTopicsAsync(cancellation: cancellation))
+            .Select(topic => topic.Name)
+            .Intersect(names)
+            .ToList();
         notes.AddRange(conflictingNames.Select(name => CreateNotMirroredNote(
-            name, "This cluster has another topic of that name. Delete it here, or leave it out with --exclude-topics.")));
-        var described = await context.Source.Admin.DescribeTopicsAsync(names.Except(conflictingNames), cancellation: cancellation);
+            name,
+            "This cluster has another topic of that name. Delete it here, or leave it out with --exclude-topics.")));
+        var described =
+            await context.Source.Admin.DescribeTopicsAsync(names.Except(conflictingNames), cancellation: cancellation);
         notes.AddRange(described.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => CreateNotMirroredNote(error.Key, error.Value.Message)));
 
         // Without the source's settings, this cluster's defaults could delete records that the source keeps.
-        var settings = await context.Source.Admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation);
+        var settings = await context.Source.Admin.DescribeConfigsAsync(
+            described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation);
         notes.AddRange(settings.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => CreateNotMirroredNote(error.Key.Name, error.Value.Message)));
-        var forks = await context.Source.Admin.DescribeForksAsync(settings.Succeeded.Select(resource => resource.Name), cancellation);
+        var forks = await context.Source.Admin.DescribeForksAsync(
+            settings.Succeeded.Select(resource => resource.Name), cancellation);
         notes.AddRange(forks.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => CreateNotMirroredNote(error.Key, error.Value.Message)));
         var wanted =
@@ -85,7 +107,10 @@ internal sealed class TopicCopier : IMirrorCopier
                 Epoch = GetMaxLeaderEpoch(topic),
                 Partitions = topic.Partitions.Count,
                 Replicas = topic.Partitions.Min(partition => partition.Replicas.Count),
-                Values = [.. values.Select(set => new AlterMirrorRequest.NamedValue { Name = set.Key, Value = set.Value })],
+                Values =
+                [
+                    .. values.Select(set => new AlterMirrorRequest.NamedValue { Name = set.Key, Value = set.Value }),
+                ],
             };
         foreach (var chunk in wanted.Chunk(TopicsPerRequest))
         {
@@ -106,51 +131,78 @@ internal sealed class TopicCopier : IMirrorCopier
     }
 
     private static async Task UpdateTopicsAsync(
-        MirrorContext context, IReadOnlyList<MirrorTopic> topics, List<MirrorNote> notes, CancellationToken cancellation)
+        MirrorContext context,
+        IReadOnlyList<MirrorTopic> topics,
+        List<MirrorNote> notes,
+        CancellationToken cancellation)
     {
         // The settings are read before the ids, so that those of a topic that was created again are never taken.
         var settings = await context.Source.Admin.DescribeConfigsAsync(
             topics.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation);
-        var described = await context.Source.Admin.DescribeTopicsAsync(topics.Select(topic => topic.Name), cancellation: cancellation);
+        var described = await context.Source.Admin.DescribeTopicsAsync(
+            topics.Select(topic => topic.Name), cancellation: cancellation);
         var own = await context.Own.Admin.DescribeConfigsAsync(settings.Succeeded, cancellation: cancellation);
-        notes.AddRange(await ForkCopy.FollowAsync(context, [.. topics.Where(topic => !IsGone(topic, described))], cancellation));
+        notes.AddRange(
+            await ForkCopy.FollowAsync(context, [.. topics.Where(topic => !IsGone(topic, described))], cancellation));
         foreach (var topic in topics)
         {
             var resource = ConfigResource.Topic(topic.Name);
             if (IsGone(topic, described))
             {
-                await ReportDeletedSourceTopicAsync(context, topic, isRecreated: described.Values.ContainsKey(topic.Name), notes, cancellation);
+                await ReportDeletedSourceTopicAsync(
+                    context, topic, isRecreated: described.Values.ContainsKey(topic.Name), notes, cancellation);
             }
-            else if ((described.Errors.GetValueOrDefault(topic.Name) ?? settings.Errors.GetValueOrDefault(resource)) is { } error)
+            else if ((described.Errors.GetValueOrDefault(topic.Name) ?? settings.Errors.GetValueOrDefault(resource))
+                is { } error)
             {
-                notes.Add(new MirrorNote(topic.Name, $"The source does not describe its partitions or settings. {error.Message}", IsWarning: true));
+                notes.Add(
+                    new MirrorNote(
+                        topic.Name,
+                        $"The source does not describe its partitions or settings. {error.Message}",
+                        IsWarning: true));
             }
             else if (own.Values.TryGetValue(resource, out var localSettings))
             {
                 await MarkLeaderEpochAsync(context, topic, GetMaxLeaderEpoch(described[topic.Name]), cancellation);
                 await AddPartitionsAsync(context, topic, described[topic.Name].Partitions.Count, notes, cancellation);
-                notes.AddRange(TopicSettings.DescribeUncopied(settings[resource], localSettings).Select(text => new MirrorNote(topic.Name, text)));
-                await AlterSettingsAsync(context, resource, TopicSettings.ComputeChanges(settings[resource], localSettings), notes, cancellation);
+                notes.AddRange(
+                    TopicSettings.DescribeUncopied(settings[resource], localSettings)
+                        .Select(text => new MirrorNote(topic.Name, text)));
+                await AlterSettingsAsync(
+                    context,
+                    resource,
+                    TopicSettings.ComputeChanges(settings[resource], localSettings),
+                    notes,
+                    cancellation);
             }
         }
     }
 
     /// <returns>0 for a source that has no leader epochs.</returns>
-    private static int GetMaxLeaderEpoch(TopicDescription topic) => topic.Partitions.Select(partition => partition.LeaderEpoch).Append(0).Max();
+    private static int GetMaxLeaderEpoch(TopicDescription topic) =>
+        topic.Partitions.Select(partition => partition.LeaderEpoch).Append(0).Max();
 
     /// <summary>With the mark, the controller raises the topic's leader epochs above the source's.</summary>
-    private static async Task MarkLeaderEpochAsync(MirrorContext context, MirrorTopic topic, int sourceEpoch, CancellationToken cancellation)
+    private static async Task MarkLeaderEpochAsync(
+        MirrorContext context, MirrorTopic topic, int sourceEpoch, CancellationToken cancellation)
     {
         if (!topic.Marks.TryGetValue(MirrorMarks.SourceLeaderEpoch, out var marked)
             || sourceEpoch - int.Parse(marked, CultureInfo.InvariantCulture) > MirrorMarks.LeaderEpochGap / 2)
         {
-            var mark = new Dictionary<string, string?> { [MirrorMarks.SourceLeaderEpoch] = sourceEpoch.ToString(CultureInfo.InvariantCulture) };
+            var mark = new Dictionary<string, string?>
+            {
+                [MirrorMarks.SourceLeaderEpoch] = sourceEpoch.ToString(CultureInfo.InvariantCulture),
+            };
             await context.MarkAsync(topic, mark, cancellation);
         }
     }
 
     private static async Task ReportDeletedSourceTopicAsync(
-        MirrorContext context, MirrorTopic topic, bool isRecreated, List<MirrorNote> notes, CancellationToken cancellation)
+        MirrorContext context,
+        MirrorTopic topic,
+        bool isRecreated,
+        List<MirrorNote> notes,
+        CancellationToken cancellation)
     {
         var text = $"The source's topic was deleted{(isRecreated ? " and created again" : "")}. Its records stay here. To keep them and write here: "
             + $"milena mirror switch {context.Name} {topic.Name} --now. To follow a new topic of that name, delete this one and resume it.";
@@ -159,12 +211,17 @@ internal sealed class TopicCopier : IMirrorCopier
         // Without ids, leaders could not tell a new topic of that name from the old one.
         if (topic.SourceTopicId == Guid.Empty)
         {
-            await context.ChangeAsync(MirrorAction.Halt, new() { Topics = [MirrorContext.ToAlteredTopic(topic, text)] }, cancellation);
+            await context.ChangeAsync(
+                MirrorAction.Halt, new() { Topics = [MirrorContext.ToAlteredTopic(topic, text)] }, cancellation);
         }
     }
 
     private static async Task AddPartitionsAsync(
-        MirrorContext context, MirrorTopic topic, int partitions, List<MirrorNote> notes, CancellationToken cancellation)
+        MirrorContext context,
+        MirrorTopic topic,
+        int partitions,
+        List<MirrorNote> notes,
+        CancellationToken cancellation)
     {
         if (partitions <= topic.PartitionCount)
         {
@@ -174,19 +231,29 @@ internal sealed class TopicCopier : IMirrorCopier
         if (!topic.Marks.ContainsKey(Groups.OffsetCut.FirstPartitionCount))
         {
             await context.MarkAsync(
-                topic, new Dictionary<string, string?> { [Groups.OffsetCut.FirstPartitionCount] = $"{topic.PartitionCount}" }, cancellation);
+                topic,
+                new Dictionary<string, string?> { [Groups.OffsetCut.FirstPartitionCount] = $"{topic.PartitionCount}" },
+                cancellation);
         }
 
         var alteredTopic = MirrorContext.ToAlteredTopic(topic);
         alteredTopic.Partitions = partitions;
         if (await TryAlterMirrorAsync(context, MirrorAction.AddPartitions, [alteredTopic], cancellation) is { } reason)
         {
-            notes.Add(new MirrorNote(topic.Name, $"It has {partitions} partitions at the source, and cannot get them. {reason}", IsWarning: true));
+            notes.Add(
+                new MirrorNote(
+                    topic.Name,
+                    $"It has {partitions} partitions at the source, and cannot get them. {reason}",
+                    IsWarning: true));
         }
     }
 
     private static async Task AlterSettingsAsync(
-        MirrorContext context, ConfigResource topic, List<ConfigChange> changes, List<MirrorNote> notes, CancellationToken cancellation)
+        MirrorContext context,
+        ConfigResource topic,
+        List<ConfigChange> changes,
+        List<MirrorNote> notes,
+        CancellationToken cancellation)
     {
         if (changes.Count == 0)
         {
@@ -212,7 +279,10 @@ internal sealed class TopicCopier : IMirrorCopier
 
     /// <returns>Why the controller refuses; null if it does not.</returns>
     private static async Task<string?> TryAlterMirrorAsync(
-        MirrorContext context, MirrorAction action, AlterMirrorRequest.AlteredTopic[] topics, CancellationToken cancellation)
+        MirrorContext context,
+        MirrorAction action,
+        AlterMirrorRequest.AlteredTopic[] topics,
+        CancellationToken cancellation)
     {
         try
         {
@@ -225,5 +295,6 @@ internal sealed class TopicCopier : IMirrorCopier
         }
     }
 
-    private static MirrorNote CreateNotMirroredNote(string topic, string reason) => new(topic, $"It is not mirrored. {reason}", IsWarning: true);
+    private static MirrorNote CreateNotMirroredNote(string topic, string reason) =>
+        new(topic, $"It is not mirrored. {reason}", IsWarning: true);
 }

@@ -5,41 +5,60 @@ namespace Milena.Operations.Mirrors;
 /// <summary>Which settings of a source's topic its mirror gets.</summary>
 internal static class TopicSettings
 {
-    /// <summary>These decide which records stay and fit, so the source's values count even where they are its defaults.</summary>
-    private static readonly string[] AlwaysCopied = ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "max.message.bytes"];
+    /// <summary>
+    /// These decide which records stay and fit, so the source's values count even where they are its defaults.
+    /// </summary>
+    private static readonly string[] AlwaysCopied =
+        ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "max.message.bytes"];
 
     /// <summary>These are about a cluster's own brokers and stores.</summary>
     private static readonly string[] ClusterSpecific =
     [
-        "min.insync.replicas", "unclean.leader.election.enable", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas",
-        "remote.storage.enable", "remote.log.copy.disable", "remote.log.delete.on.disable", "local.retention.ms", "local.retention.bytes",
+        "min.insync.replicas",
+        "unclean.leader.election.enable",
+        "leader.replication.throttled.replicas",
+        "follower.replication.throttled.replicas",
+        "remote.storage.enable",
+        "remote.log.copy.disable",
+        "remote.log.delete.on.disable",
+        "local.retention.ms",
+        "local.retention.bytes",
         "milena.note",
     ];
 
-    public static Dictionary<string, string> SelectCopied(IReadOnlyDictionary<string, ConfigEntry> source) => source.Values
-        .Where(setting => setting.Value is not null && !ClusterSpecific.Contains(setting.Name))
-        .Where(setting => !setting.IsDefault || AlwaysCopied.Contains(setting.Name))
-        .ToDictionary(setting => setting.Name, setting => setting.Value!);
+    public static Dictionary<string, string> SelectCopied(IReadOnlyDictionary<string, ConfigEntry> source) =>
+        source.Values
+            .Where(setting => setting.Value is not null && !ClusterSpecific.Contains(setting.Name))
+            .Where(setting => !setting.IsDefault || AlwaysCopied.Contains(setting.Name))
+            .ToDictionary(setting => setting.Name, setting => setting.Value!);
 
     /// <summary>The changes that give a topic here the settings of its source.</summary>
-    public static List<ConfigChange> ComputeChanges(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
+    public static List<ConfigChange> ComputeChanges(
+        IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
     {
         var wanted = SelectCopied(source);
         return
         [
-            .. wanted.Where(setting => here.TryGetValue(setting.Key, out var own) && !EqualsIgnoringSpaces(own.Value, setting.Value))
+            .. wanted.Where(
+                setting =>
+                    here.TryGetValue(setting.Key, out var own) && !EqualsIgnoringSpaces(own.Value, setting.Value))
                 .Select(setting => ConfigChange.Set(setting.Key, setting.Value)),
-            .. here.Values.Where(own => own.Source == ConfigSource.Topic && !ClusterSpecific.Contains(own.Name) && !wanted.ContainsKey(own.Name))
+            .. here.Values.Where(
+                own => own.Source == ConfigSource.Topic
+                    && !ClusterSpecific.Contains(own.Name)
+                    && !wanted.ContainsKey(own.Name))
                 .Where(own => source.ContainsKey(own.Name))
                 .Select(own => ConfigChange.Reset(own.Name)),
         ];
     }
 
     /// <summary>The settings of the source's topic that do not hold here, each with the reason.</summary>
-    public static IEnumerable<string> DescribeUncopied(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
+    public static IEnumerable<string> DescribeUncopied(
+        IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
     {
         var relevantSettings = source.Values
-            .Where(setting => setting is { Source: ConfigSource.Topic } or { Name: "min.insync.replicas", Value: not "1" })
+            .Where(
+                setting => setting is { Source: ConfigSource.Topic } or { Name: "min.insync.replicas", Value: not "1" })
             .OrderBy(setting => setting.Name);
         foreach (var setting in relevantSettings)
         {
@@ -56,5 +75,8 @@ internal static class TopicSettings
     }
 
     private static bool EqualsIgnoringSpaces(string? first, string second) =>
-        string.Equals(first?.Replace(" ", "", StringComparison.Ordinal), second.Replace(" ", "", StringComparison.Ordinal), StringComparison.Ordinal);
+        string.Equals(
+            first?.Replace(" ", "", StringComparison.Ordinal),
+            second.Replace(" ", "", StringComparison.Ordinal),
+            StringComparison.Ordinal);
 }

@@ -6,7 +6,9 @@ using Milena.Host.Modules;
 
 namespace Milena.Operations.Modules;
 
-/// <summary>Finds the command that the user has typed among those of the host, the modules and the cluster, and runs it.</summary>
+/// <summary>
+/// Finds the command that the user has typed among those of the host, the modules and the cluster, and runs it.
+/// </summary>
 /// <param name="version">What <c>--version</c> prints.</param>
 public sealed class CommandList(IReadOnlyList<NodeModule> modules, string version)
 {
@@ -52,7 +54,8 @@ public sealed class CommandList(IReadOnlyList<NodeModule> modules, string versio
             return await new StartCommand(modules).RunAsync(arguments, terminal);
         }
 
-        await terminal.Output.WriteLineAsync($"{CommandLine.HelpFor(modules)}{Environment.NewLine}{Environment.NewLine}{Tree.List}");
+        await terminal.Output.WriteLineAsync(
+            $"{CommandLine.HelpFor(modules)}{Environment.NewLine}{Environment.NewLine}{Tree.List}");
         return ExitCodes.Success;
     }
 }

@@ -10,15 +10,23 @@ using Milena.Host.Modules;
 
 namespace Milena.Operations.Modules;
 
-/// <summary>The commands for schema files, plug-ins and SQL. Those for plug-ins are there only with <see cref="ConnectModule"/>.</summary>
+/// <summary>
+/// The commands for schema files, plug-ins and SQL. Those for plug-ins are there only with <see cref="ConnectModule"/>.
+/// </summary>
 public sealed class CommandsModule : NodeModule
 {
     public override IEnumerable<ICommand> CreateCommands(IReadOnlyList<NodeModule> modules) =>
     [
-        new SchemaCheckCommand(), new SchemaRegisterCommand(), new SchemaGetCommand(), new SchemaCompareCommand(), new SchemaDeriveCommand(),
+        new SchemaCheckCommand(),
+        new SchemaRegisterCommand(),
+        new SchemaGetCommand(),
+        new SchemaCompareCommand(),
+        new SchemaDeriveCommand(),
         .. modules.OfType<ConnectModule>().SelectMany(connect => CreatePluginCommands(connect, modules)),
         // The shortest name comes last, because it would also match the other SQL commands.
-        new SqlTestCommand(), new SqlMigrationsCommand(), new SqlCommand(),
+        new SqlTestCommand(),
+        new SqlMigrationsCommand(),
+        new SqlCommand(),
     ];
 
     private static ICommand[] CreatePluginCommands(ConnectModule connect, IReadOnlyList<NodeModule> modules)
@@ -26,12 +34,17 @@ public sealed class CommandsModule : NodeModule
         var host = new PluginHost(
             connect.LoadBuiltIn,
             SettingValues.Paths,
-            arguments => NodeConfiguration.Load(CommandLine.Parse(modules, arguments)).SettingsOf<ConnectSettings>().PluginPath,
+            arguments =>
+                NodeConfiguration.Load(CommandLine.Parse(modules, arguments)).SettingsOf<ConnectSettings>().PluginPath,
             () => new StandardErrorLogs(LogLevel.Warning, TimeProvider.System));
         return
         [
-            new ConnectSearchCommand(host), new ConnectInstallCommand(host), new ConnectRemoveCommand(host), new ConnectListCommand(host),
-            new ConnectPreviewCommand(host), new ConnectStandaloneCommand(host, () => new StandardErrorLogs(LogLevel.Trace, TimeProvider.System)),
+            new ConnectSearchCommand(host),
+            new ConnectInstallCommand(host),
+            new ConnectRemoveCommand(host),
+            new ConnectListCommand(host),
+            new ConnectPreviewCommand(host),
+            new ConnectStandaloneCommand(host, () => new StandardErrorLogs(LogLevel.Trace, TimeProvider.System)),
         ];
     }
 }

@@ -9,7 +9,8 @@ internal sealed class VersionCommand(string version) : ICommand
 
     public string Summary => "print the version of this program";
 
-    public string Help => "\n\nPrints the version of this program. 'milena cluster features' shows what a cluster has agreed on.";
+    public string Help =>
+        "\n\nPrints the version of this program. 'milena cluster features' shows what a cluster has agreed on.";
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {

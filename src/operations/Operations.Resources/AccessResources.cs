@@ -18,7 +18,9 @@ internal sealed class AccessResources(ResourceServers servers)
     public async Task<IReadOnlyList<UserResource>> ExportUsersAsync(CancellationToken cancellation) =>
     [
         .. (await Admin.DescribeScramUsersAsync(cancellation)).OrderBy(user => user.Key, StringComparer.Ordinal)
-            .Select(user => new UserResource(user.Key, Given.Withheld, [.. user.Value.Select(credential => credential.Mechanism).Order()]))
+            .Select(
+                user => new UserResource(
+                    user.Key, Given.Withheld, [.. user.Value.Select(credential => credential.Mechanism).Order()]))
     ];
 
     public async Task<IReadOnlyList<RuleResource>> ExportRulesAsync(Action<string> note, CancellationToken cancellation)
@@ -36,7 +38,8 @@ internal sealed class AccessResources(ResourceServers servers)
     public async Task<IReadOnlyList<QuotaResource>> ExportQuotasAsync(CancellationToken cancellation) =>
     [
         .. (await Admin.ListQuotasAsync(cancellation: cancellation)).GroupBy(quota => quota.Entity)
-            .Select(entity => new QuotaResource(entity.Key, entity.ToDictionary(quota => quota.Name, quota => quota.Value)))
+            .Select(
+                entity => new QuotaResource(entity.Key, entity.ToDictionary(quota => quota.Name, quota => quota.Value)))
     ];
 
     public async Task PlanAsync(ResourceSet wanted, ResourcePlan plan, CancellationToken cancellation)
@@ -44,7 +47,10 @@ internal sealed class AccessResources(ResourceServers servers)
         if (wanted.Users is { } users)
         {
             _users = await ExportUsersAsync(cancellation);
-            _superUsers = [.. (await Admin.ListPoliciesAsync(cancellation)).SelectMany(entry => entry.Policy.SuperUsers)];
+            _superUsers =
+            [
+                .. (await Admin.ListPoliciesAsync(cancellation)).SelectMany(entry => entry.Policy.SuperUsers),
+            ];
             foreach (var user in users)
             {
                 PlanUser(user, plan);
@@ -66,7 +72,9 @@ internal sealed class AccessResources(ResourceServers servers)
         }
     }
 
-    /// <summary>Call it after <see cref="PlanAsync(ResourceSet, ResourcePlan, CancellationToken)"/>, which reads what there is.</summary>
+    /// <summary>
+    /// Call it after <see cref="PlanAsync(ResourceSet, ResourcePlan, CancellationToken)"/>, which reads what there is.
+    /// </summary>
     public void Prune(ResourceSet wanted, ResourcePlan plan)
     {
         PruneQuotas(wanted, plan);
@@ -76,10 +84,15 @@ internal sealed class AccessResources(ResourceServers servers)
 
     private void PruneQuotas(ResourceSet wanted, ResourcePlan plan)
     {
-        foreach (var quota in _quotas.ExceptBy((wanted.Quotas ?? []).Select(resource => resource.Entity), resource => resource.Entity))
+        foreach (var quota in _quotas.ExceptBy(
+            (wanted.Quotas ?? []).Select(resource => resource.Entity), resource => resource.Entity))
         {
             var removals = quota.Limits.ToDictionary(limit => limit.Key, _ => (double?)null);
-            plan.Delete("quota", FormatEntity(quota.Entity), "Its limits end.", stop => Admin.AlterQuotasAsync(quota.Entity, removals, cancellation: stop));
+            plan.Delete(
+                "quota",
+                FormatEntity(quota.Entity),
+                "Its limits end.",
+                stop => Admin.AlterQuotasAsync(quota.Entity, removals, cancellation: stop));
         }
     }
 
@@ -95,7 +108,11 @@ internal sealed class AccessResources(ResourceServers servers)
             }
             else if (userInFile is null)
             {
-                plan.Delete("user", user.Name, "It can no longer authenticate.", stop => Admin.DeleteUserAsync(user.Name, stop));
+                plan.Delete(
+                    "user",
+                    user.Name,
+                    "It can no longer authenticate.",
+                    stop => Admin.DeleteUserAsync(user.Name, stop));
             }
 
             foreach (var mechanism in user.Mechanisms.Except(userInFile?.Mechanisms ?? user.Mechanisms))
@@ -119,7 +136,9 @@ internal sealed class AccessResources(ResourceServers servers)
             .OrderBy(group => group.Any(IsAclAdministrationRule));
         foreach (var rules in obsoleteByPrincipal)
         {
-            if (plan.Options.Login is { } login && rules.Key == $"User:{login}" && !kept.Exists(rule => rule.Principal == rules.Key))
+            if (plan.Options.Login is { } login
+                && rules.Key == $"User:{login}"
+                && !kept.Exists(rule => rule.Principal == rules.Key))
             {
                 NoteKeptForLogin(plan, $"The ACLs of {rules.Key} are");
                 continue;
@@ -149,11 +168,16 @@ internal sealed class AccessResources(ResourceServers servers)
     }
 
     private static bool IsAclAdministrationRule(AclRule rule) =>
-        rule is { ResourceType: AclResourceType.Cluster, Permission: AclPermission.Allow, Operation: AclOperation.All or AclOperation.Alter };
+        rule is
+        {
+            ResourceType: AclResourceType.Cluster, Permission: AclPermission.Allow, Operation: AclOperation.All
+            or AclOperation.Alter
+        };
 
     private static string FormatEntity(QuotaEntity entity)
     {
-        (string Type, string? Name)[] parts = [("user", entity.User), ("client-id", entity.ClientId), ("ip", entity.Ip)];
+        (string Type, string? Name)[] parts =
+            [("user", entity.User), ("client-id", entity.ClientId), ("ip", entity.Ip)];
         return string.Join(", ", parts.Where(part => part.Name is not null).Select(part => $"{part.Type} {part.Name}"));
     }
 
@@ -162,7 +186,8 @@ internal sealed class AccessResources(ResourceServers servers)
         var before = _users.FirstOrDefault(resource => resource.Name == user.Name);
         var unchanged = before is null || plan.Options.RenewsSecrets ? [] : before.Mechanisms;
         List<ScramMechanism> missing = [.. user.Mechanisms.Except(unchanged)];
-        if (missing.Count > 0 && plan.CheckValueAvailable(user, $"password of the user {user.Name}", user.Password, isSet: false))
+        if (missing.Count > 0
+            && plan.CheckValueAvailable(user, $"password of the user {user.Name}", user.Password, isSet: false))
         {
             plan.Add(new(
                 before is null ? ChangeAction.Create : ChangeAction.Update,
@@ -173,7 +198,8 @@ internal sealed class AccessResources(ResourceServers servers)
         }
     }
 
-    private async Task PlanRulesAsync(IReadOnlyList<RuleResource> wanted, ResourcePlan plan, CancellationToken cancellation)
+    private async Task PlanRulesAsync(
+        IReadOnlyList<RuleResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
         var existing = await Admin.FindRulesAsync([new()], cancellation);
         if (existing is null && wanted.Count > 0)
@@ -184,7 +210,9 @@ internal sealed class AccessResources(ResourceServers servers)
 
         _rules = existing ?? [];
         // Rules that deny come first, so that no user has more rights in between than the file gives it.
-        var newRules = wanted.Select(resource => resource.Rule).Except(_rules).OrderBy(rule => rule.Permission != AclPermission.Deny);
+        var newRules = wanted.Select(resource => resource.Rule)
+            .Except(_rules)
+            .OrderBy(rule => rule.Permission != AclPermission.Deny);
         foreach (var rules in newRules.GroupBy(rule => (rule.Permission, rule.Principal)))
         {
             foreach (var warning in rules.SelectMany(rule => RuleText.WarningsFor(rule, "'prefixed: true'")))
@@ -205,8 +233,11 @@ internal sealed class AccessResources(ResourceServers servers)
     {
         var name = FormatEntity(quota.Entity);
         var before = _quotas.FirstOrDefault(resource => resource.Entity == quota.Entity)?.Limits;
-        var changes = quota.Limits.Where(limit => FindOldLimit(limit.Key) != limit.Value).ToDictionary(limit => limit.Key, limit => (double?)limit.Value);
-        foreach (var limit in (before?.Keys ?? []).Except(quota.Limits.Keys).Where(limit => plan.TryPrune($"quota {limit} of {name}")))
+        var changes = quota.Limits.Where(limit => FindOldLimit(limit.Key) != limit.Value)
+            .ToDictionary(limit => limit.Key, limit => (double?)limit.Value);
+        foreach (var limit in (before?.Keys ?? [])
+            .Except(quota.Limits.Keys)
+            .Where(limit => plan.TryPrune($"quota {limit} of {name}")))
         {
             changes[limit] = null;
         }
@@ -218,7 +249,8 @@ internal sealed class AccessResources(ResourceServers servers)
 
         if (quota.Entity is { User: AccessAdministration.Default } or { ClientId: AccessAdministration.Default })
         {
-            plan.AddNote($"The quota of {name} is only for this very name. For all without a quota of their own, write {QuotaEntity.Default}.");
+            plan.AddNote(
+                $"The quota of {name} is only for this very name. For all without a quota of their own, write {QuotaEntity.Default}.");
         }
 
         try
@@ -244,7 +276,8 @@ internal sealed class AccessResources(ResourceServers servers)
             return $"{limit}: {from}{FormatLimit(value)}";
         }
 
-        double? FindOldLimit(string limit) => before is not null && before.TryGetValue(limit, out var value) ? value : null;
+        double? FindOldLimit(string limit) =>
+            before is not null && before.TryGetValue(limit, out var value) ? value : null;
         static string FormatLimit(double? value) => value?.ToString(CultureInfo.InvariantCulture) ?? "(none)";
     }
 }

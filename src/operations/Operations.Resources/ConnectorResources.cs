@@ -41,7 +41,8 @@ internal sealed class ConnectorResources
         return all;
     }
 
-    public async Task PlanAsync(IReadOnlyList<ConnectorResource> wanted, ResourcePlan plan, CancellationToken cancellation)
+    public async Task PlanAsync(
+        IReadOnlyList<ConnectorResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
         var existing = await ReadConnectorsAsync(cancellation);
         foreach (var connector in wanted)
@@ -76,28 +77,37 @@ internal sealed class ConnectorResources
 
         foreach (var name in existing.Keys.Except(wanted.Select(connector => connector.Name)))
         {
-            plan.Delete(Kind, name, "Its settings are deleted. Its offsets stay.", stop => _worker.DeleteAsync(name, stop));
+            plan.Delete(
+                Kind, name, "Its settings are deleted. Its offsets stay.", stop => _worker.DeleteAsync(name, stop));
         }
     }
 
     /// <param name="before">Null for a new connector.</param>
     private async Task PlanSettingsAsync(
-        ConnectorResource connector, Dictionary<string, string>? before, ResourcePlan plan, CancellationToken cancellation)
+        ConnectorResource connector,
+        Dictionary<string, string>? before,
+        ResourcePlan plan,
+        CancellationToken cancellation)
     {
         var name = connector.Name;
         var old = before ?? [];
-        var after = old.Where(pair => connector.Settings.ContainsKey(pair.Key) || !plan.TryPrune($"setting {pair.Key} of the connector '{name}'"))
+        var after = old.Where(
+            pair => connector.Settings.ContainsKey(pair.Key)
+                || !plan.TryPrune($"setting {pair.Key} of the connector '{name}'"))
             .ToDictionary();
         var earlierErrorCount = plan.Errors.Count;
         foreach (var (key, value) in connector.Settings)
         {
-            if (plan.CheckValueAvailable(connector, $"setting {key} of the connector '{name}'", value, old.ContainsKey(key)))
+            if (plan.CheckValueAvailable(
+                connector, $"setting {key} of the connector '{name}'", value, old.ContainsKey(key)))
             {
                 after[key] = value.Text!;
             }
         }
 
-        var changed = after.Keys.Union(old.Keys).Where(key => after.GetValueOrDefault(key) != old.GetValueOrDefault(key)).ToList();
+        var changed = after.Keys.Union(old.Keys)
+            .Where(key => after.GetValueOrDefault(key) != old.GetValueOrDefault(key))
+            .ToList();
         if (changed.Count == 0 || plan.Errors.Count > earlierErrorCount)
         {
             return;
@@ -105,7 +115,8 @@ internal sealed class ConnectorResources
 
         var hidden = await FindSecretSettingsAsync(after, plan.Secrets, cancellation);
         hidden.UnionWith(await FindSecretSettingsAsync(old, plan.Secrets, cancellation));
-        hidden.UnionWith(connector.Settings.Where(setting => setting.Value.Source is not null).Select(setting => setting.Key));
+        hidden.UnionWith(
+            connector.Settings.Where(setting => setting.Value.Source is not null).Select(setting => setting.Key));
         var settings = after.ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
         settings["name"] = name;
         if (old.ContainsValue(Masked))
@@ -123,7 +134,8 @@ internal sealed class ConnectorResources
         var details = changed.ConvertAll(DescribeChange);
         if (before is null)
         {
-            plan.Add(new(ChangeAction.Create, Kind, name, details, stop => CreateConnectorAsync(connector, settings, stop)));
+            plan.Add(
+                new(ChangeAction.Create, Kind, name, details, stop => CreateConnectorAsync(connector, settings, stop)));
         }
         else
         {
@@ -150,12 +162,14 @@ internal sealed class ConnectorResources
     }
 
     /// <summary>Creates it in its state, so that a paused connector moves no record.</summary>
-    private Task<JsonNode?> CreateConnectorAsync(ConnectorResource connector, Dictionary<string, string?> settings, CancellationToken cancellation)
+    private Task<JsonNode?> CreateConnectorAsync(
+        ConnectorResource connector, Dictionary<string, string?> settings, CancellationToken cancellation)
     {
         var body = new JsonObject
         {
             ["name"] = connector.Name,
-            ["config"] = new JsonObject(settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value))),
+            ["config"] = new JsonObject(
+                settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value))),
         };
         if (connector.State is not (null or Running))
         {
@@ -166,7 +180,8 @@ internal sealed class ConnectorResources
     }
 
     /// <returns>The errors. The worker's warnings become notes of the plan.</returns>
-    private async Task<IEnumerable<string>> ValidateSettingsAsync(Dictionary<string, string?> settings, ResourcePlan plan, CancellationToken cancellation)
+    private async Task<IEnumerable<string>> ValidateSettingsAsync(
+        Dictionary<string, string?> settings, ResourcePlan plan, CancellationToken cancellation)
     {
         if (settings.GetValueOrDefault(Class) is not { Length: > 0 } plugin)
         {
@@ -202,12 +217,16 @@ internal sealed class ConnectorResources
         }
     }
 
-    /// <summary>The connectors by name, with the state that their user has asked for, and their settings without <c>name</c>.</summary>
-    private async Task<Dictionary<string, (string State, Dictionary<string, string> Settings)>> ReadConnectorsAsync(CancellationToken cancellation)
+    /// <summary>
+    /// The connectors by name, with the state that their user has asked for, and their settings without <c>name</c>.
+    /// </summary>
+    private async Task<Dictionary<string, (string State, Dictionary<string, string> Settings)>> ReadConnectorsAsync(
+        CancellationToken cancellation)
     {
         // Two requests: asked for both at once, workers leave out a connector that has no status yet.
         var all = await _service.GetAsync("connectors?expand=info", cancellation) as JsonObject ?? [];
-        var states = (await _worker.ListAsync(cancellation)).ToDictionary(status => status.Name, status => status.State.Name);
+        var states = (await _worker.ListAsync(cancellation))
+            .ToDictionary(status => status.Name, status => status.State.Name);
         var connectors = new Dictionary<string, (string State, Dictionary<string, string> Settings)>();
         foreach (var (name, listing) in all.OrderBy(pair => pair.Key, StringComparer.Ordinal))
         {
@@ -224,8 +243,11 @@ internal sealed class ConnectorResources
         return connectors;
     }
 
-    /// <summary>The names of the settings that hold secrets. Their values are added to <paramref name="secrets"/>.</summary>
-    private async Task<HashSet<string>> FindSecretSettingsAsync(Dictionary<string, string> settings, Secrets secrets, CancellationToken cancellation)
+    /// <summary>
+    /// The names of the settings that hold secrets. Their values are added to <paramref name="secrets"/>.
+    /// </summary>
+    private async Task<HashSet<string>> FindSecretSettingsAsync(
+        Dictionary<string, string> settings, Secrets secrets, CancellationToken cancellation)
     {
         _secretSettings ??= _worker.CreateSecretSettings();
         var declared = await _secretSettings.FindDeclaredAsync(settings!, cancellation);

@@ -3,7 +3,9 @@ using Milena.Patterns;
 namespace Milena.Operations.Resources;
 
 /// <summary>Finds the topics and subjects that a connector of the file uses.</summary>
-/// <remarks>A worker knows a connector's topic only after the first record, so whatever the settings could name counts too.</remarks>
+/// <remarks>
+/// A worker knows a connector's topic only after the first record, so whatever the settings could name counts too.
+/// </remarks>
 /// <param name="before">The settings that the worker has; empty for a new connector.</param>
 internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<string, string> before)
 {
@@ -16,7 +18,10 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
     private readonly Dictionary<string, string> _settings = connector.Settings.ToDictionary(
         setting => setting.Key, setting => (setting.Value.Text ?? before.GetValueOrDefault(setting.Key) ?? "").Trim());
 
-    /// <summary>Whether the plan leaves the settings as they are, so that the topics that the worker knows are still the right ones.</summary>
+    /// <summary>
+    /// Whether the plan leaves the settings as they are, so that the topics that the worker knows are still the right
+    /// ones.
+    /// </summary>
     private bool IsUnchanged =>
         _settings.Count(setting => setting.Key != "name") == before.Count
         && before.All(setting => _settings.GetValueOrDefault(setting.Key) == setting.Value.Trim());
@@ -52,10 +57,12 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
             }
             catch (FormatException)
             {
-                used.Unknown.Add((connector, $"{Pattern} of the connector '{connector.Name}' is no pattern in Java's syntax."));
+                used.Unknown.Add(
+                    (connector, $"{Pattern} of the connector '{connector.Name}' is no pattern in Java's syntax."));
             }
         }
-        else if (key.EndsWith(".subject.name.strategy", StringComparison.Ordinal) && value.Split('.')[^1] == "RecordNameStrategy")
+        else if (key.EndsWith(".subject.name.strategy", StringComparison.Ordinal)
+            && value.Split('.')[^1] == "RecordNameStrategy")
         {
             used.HasRecordSubjects = true;
         }

@@ -11,7 +11,11 @@ public enum ChangeAction
 /// <param name="Kind">Such as <c>topic</c>.</param>
 /// <param name="Details">Lines for people, without secrets.</param>
 public sealed record ResourceChange(
-    ChangeAction Action, string Kind, string Name, IReadOnlyList<string> Details, Func<CancellationToken, Task> ApplyAsync)
+    ChangeAction Action,
+    string Kind,
+    string Name,
+    IReadOnlyList<string> Details,
+    Func<CancellationToken, Task> ApplyAsync)
 {
     /// <summary>What cannot be brought back afterwards, as a sentence; null if nothing is lost.</summary>
     public string? Loss { get; init; }
@@ -26,18 +30,28 @@ public sealed record PlanError(int Line, string Reason);
 /// <summary>Finds what is wrong with SQL statements, by running them in order without a cluster.</summary>
 /// <param name="topics">The topics that exist, with their numbers of partitions.</param>
 /// <returns>For each statement its error, or null.</returns>
-public delegate IReadOnlyList<string?> SqlDryRun(IReadOnlyDictionary<string, int> topics, IReadOnlyList<string> statements);
+public delegate IReadOnlyList<string?> SqlDryRun(
+    IReadOnlyDictionary<string, int> topics, IReadOnlyList<string> statements);
 
 /// <summary>Asks the SQL engine in which topics statements keep their streams and tables.</summary>
 /// <param name="settings">The server's settings.</param>
-/// <returns>For each statement the topic of the stream or table that it creates; null if it creates none, or the engine cannot tell.</returns>
-public delegate IReadOnlyList<string?> SqlTopicFinder(IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements);
+/// <returns>
+/// For each statement the topic of the stream or table that it creates; null if it creates none, or the engine cannot
+/// tell.
+/// </returns>
+public delegate IReadOnlyList<string?> SqlTopicFinder(
+    IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements);
 
 /// <param name="Prune">Whether to delete what the file does not name, of the kinds that it has.</param>
-/// <param name="RenewsSecrets">Whether to set again the passwords and settings that brokers do not tell, and that so cannot be compared.</param>
+/// <param name="RenewsSecrets">
+/// Whether to set again the passwords and settings that brokers do not tell, and that so cannot be compared.
+/// </param>
 /// <param name="DryRun">Null to leave SQL unchecked until the server runs it.</param>
-/// <param name="Login">The user that applies the plan; null where it is not known. Pruning does not lock it out.</param>
-public sealed record PlanOptions(bool Prune = false, bool RenewsSecrets = false, SqlDryRun? DryRun = null, string? Login = null)
+/// <param name="Login">
+/// The user that applies the plan; null where it is not known. Pruning does not lock it out.
+/// </param>
+public sealed record PlanOptions(
+    bool Prune = false, bool RenewsSecrets = false, SqlDryRun? DryRun = null, string? Login = null)
 {
     /// <summary>If null, a plan that creates or replaces a stream or table cannot prune topics or subjects.</summary>
     public SqlTopicFinder? SqlTopics { get; init; }
@@ -58,7 +72,9 @@ public sealed class ResourcePlan
         Secrets = secrets;
     }
 
-    /// <summary>In the order in which to apply them. Deletions come last, so that a plan that fails earlier has lost nothing.</summary>
+    /// <summary>
+    /// In the order in which to apply them. Deletions come last, so that a plan that fails earlier has lost nothing.
+    /// </summary>
     public IReadOnlyList<ResourceChange> Changes => [.. _changes, .. _deletions];
 
     /// <summary>A plan with any of these must not be applied.</summary>
@@ -77,7 +93,11 @@ public sealed class ResourcePlan
 
     /// <param name="secrets">Gets the secrets that are met, so that the caller can hide them in errors.</param>
     public static async Task<ResourcePlan> MakeAsync(
-        ResourceSet wanted, ResourceServers servers, PlanOptions options, Secrets secrets, CancellationToken cancellation = default)
+        ResourceSet wanted,
+        ResourceServers servers,
+        PlanOptions options,
+        Secrets secrets,
+        CancellationToken cancellation = default)
     {
         var plan = new ResourcePlan(options, secrets);
         var topics = new TopicResources(servers);
@@ -125,7 +145,12 @@ public sealed class ResourcePlan
     internal void Add(ResourceChange change) => _changes.Add(change);
 
     /// <summary>Adds a deletion if the plan prunes.</summary>
-    internal void Delete(string kind, string name, string loss, Func<CancellationToken, Task> apply, IReadOnlyList<string>? details = null)
+    internal void Delete(
+        string kind,
+        string name,
+        string loss,
+        Func<CancellationToken, Task> apply,
+        IReadOnlyList<string>? details = null)
     {
         if (TryPrune($"{kind} {name}"))
         {
@@ -144,11 +169,15 @@ public sealed class ResourcePlan
         return Options.Prune;
     }
 
-    internal void Reject(Resource? resource, string reason) => _errors.Add(new(resource?.Line ?? 0, Secrets.Hide(reason)));
+    internal void Reject(Resource? resource, string reason) =>
+        _errors.Add(new(resource?.Line ?? 0, Secrets.Hide(reason)));
 
     internal void AddNote(string note) => _notes.Add(note);
 
-    /// <summary>Whether a value is available. A missing one is an error of the plan, unless the cluster already has a value, which then stays.</summary>
+    /// <summary>
+    /// Whether a value is available. A missing one is an error of the plan, unless the cluster already has a value,
+    /// which then stays.
+    /// </summary>
     internal bool CheckValueAvailable(Resource resource, string what, Given value, bool isSet)
     {
         if (value.Text is not null)

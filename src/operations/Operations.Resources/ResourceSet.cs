@@ -2,7 +2,9 @@ using Milena.Client;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>The resources that a file names, or that a cluster has. A kind that is null is neither read nor changed.</summary>
+/// <summary>
+/// The resources that a file names, or that a cluster has. A kind that is null is neither read nor changed.
+/// </summary>
 public sealed record ResourceSet
 {
     /// <summary>The settings that apply to all brokers.</summary>
@@ -33,7 +35,9 @@ public abstract record Resource(int Line);
 
 /// <summary>The value of a setting or a password.</summary>
 /// <param name="Text">Null if its source does not have it.</param>
-/// <param name="Source">Such as "the variable X"; null for a value that stands in the file. A value with a source is never printed.</param>
+/// <param name="Source">
+/// Such as "the variable X"; null for a value that stands in the file. A value with a source is never printed.
+/// </param>
 public sealed record Given(string? Text, string? Source = null)
 {
     /// <summary>A secret that the cluster has, and that is not exported.</summary>
@@ -43,33 +47,51 @@ public sealed record Given(string? Text, string? Source = null)
 }
 
 /// <param name="Name">Of the group; empty for all brokers.</param>
-public sealed record SettingsResource(string Name, IReadOnlyDictionary<string, Given> Settings, int Line = 0) : Resource(Line);
-
-/// <param name="Partitions">Null for the brokers' default in a new topic, and for any number in an existing one.</param>
-/// <param name="Replicas">As <paramref name="Partitions"/>.</param>
-public sealed record TopicResource(string Name, int? Partitions, int? Replicas, IReadOnlyDictionary<string, Given> Settings, int Line = 0)
+public sealed record SettingsResource(string Name, IReadOnlyDictionary<string, Given> Settings, int Line = 0)
     : Resource(Line);
 
-public sealed record UserResource(string Name, Given Password, IReadOnlyList<ScramMechanism> Mechanisms, int Line = 0) : Resource(Line);
+/// <param name="Partitions">
+/// Null for the brokers' default in a new topic, and for any number in an existing one.
+/// </param>
+/// <param name="Replicas">As <paramref name="Partitions"/>.</param>
+public sealed record TopicResource(
+    string Name, int? Partitions, int? Replicas, IReadOnlyDictionary<string, Given> Settings, int Line = 0)
+    : Resource(Line);
+
+public sealed record UserResource(string Name, Given Password, IReadOnlyList<ScramMechanism> Mechanisms, int Line = 0)
+    : Resource(Line);
 
 public sealed record RuleResource(AclRule Rule, int Line = 0) : Resource(Line);
 
-public sealed record QuotaResource(QuotaEntity Entity, IReadOnlyDictionary<string, double> Limits, int Line = 0) : Resource(Line);
+public sealed record QuotaResource(QuotaEntity Entity, IReadOnlyDictionary<string, double> Limits, int Line = 0)
+    : Resource(Line);
 
 /// <param name="Versions">The oldest first.</param>
-public sealed record SubjectResource(string Name, string? Compatibility, IReadOnlyList<SchemaResource> Versions, int Line = 0) : Resource(Line);
+public sealed record SubjectResource(
+    string Name, string? Compatibility, IReadOnlyList<SchemaResource> Versions, int Line = 0) : Resource(Line);
 
 /// <summary>One version of a subject.</summary>
-/// <param name="Number">Its number in the registry that it was exported from, by which references name it; null if it has none.</param>
+/// <param name="Number">
+/// Its number in the registry that it was exported from, by which references name it; null if it has none.
+/// </param>
 /// <param name="Metadata">A JSON object, as the registry has it.</param>
 /// <param name="RuleSet">As <paramref name="Metadata"/>.</param>
 public sealed record SchemaResource(
-    int? Number, string Type, string Text, IReadOnlyList<SchemaLink> References, string? Metadata, string? RuleSet, int Line = 0) : Resource(Line);
+    int? Number,
+    string Type,
+    string Text,
+    IReadOnlyList<SchemaLink> References,
+    string? Metadata,
+    string? RuleSet,
+    int Line = 0) : Resource(Line);
 
 /// <param name="Version">Null for the subject's last version in the file, or else in the registry.</param>
 public sealed record SchemaLink(string Name, string Subject, int? Version);
 
-/// <param name="State">RUNNING, PAUSED or STOPPED; null to leave an existing connector as it is, and to run a new one.</param>
-public sealed record ConnectorResource(string Name, string? State, IReadOnlyDictionary<string, Given> Settings, int Line = 0) : Resource(Line);
+/// <param name="State">
+/// RUNNING, PAUSED or STOPPED; null to leave an existing connector as it is, and to run a new one.
+/// </param>
+public sealed record ConnectorResource(
+    string Name, string? State, IReadOnlyDictionary<string, Given> Settings, int Line = 0) : Resource(Line);
 
 public sealed record SqlResource(string Statement, int Line = 0) : Resource(Line);

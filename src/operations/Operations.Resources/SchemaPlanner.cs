@@ -15,11 +15,15 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     private static readonly RegistrySetting Compatibility = RegistrySetting.Compatibility;
 
-    private readonly Dictionary<string, SubjectResource> _wanted = (wanted.Schemas ?? []).ToDictionary(subject => subject.Name);
+    private readonly Dictionary<string, SubjectResource> _wanted = (wanted.Schemas ?? [])
+        .ToDictionary(subject => subject.Name);
     private readonly Dictionary<string, List<SchemaResource>> _registered = [];
     private readonly Dictionary<string, (string Level, bool IsChanged)> _levels = [];
 
-    /// <summary>The numbers that versions have in this registry. Applying the plan adds those of new versions, for the references to them.</summary>
+    /// <summary>
+    /// The numbers that versions have in this registry. Applying the plan adds those of new versions, for the
+    /// references to them.
+    /// </summary>
     private readonly Dictionary<SchemaResource, int> _numbers = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>False while the versions before it are being planned.</summary>
@@ -46,7 +50,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             return;
         }
 
-        wanted.Schemas.SelectMany(subject => subject.Versions).SelectMany(version => new[] { version.Metadata, version.RuleSet })
+        wanted.Schemas.SelectMany(subject => subject.Versions)
+            .SelectMany(version => new[] { version.Metadata, version.RuleSet })
             .SelectMany(Secrets.InSchemaPart).ToList().ForEach(plan.Secrets.Add);
         _subjects = [.. await Schemas.ListAsync(cancellation)];
         foreach (var subject in wanted.Schemas)
@@ -65,7 +70,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     public async Task PruneAsync(CancellationToken cancellation)
     {
-        var unusedSubjects = _subjects.Except(_wanted.Keys).Where(name => !name.StartsWith('_') && !plan.UsedTopics.ContainsSubject(name))
+        var unusedSubjects = _subjects.Except(_wanted.Keys)
+            .Where(name => !name.StartsWith('_') && !plan.UsedTopics.ContainsSubject(name))
             .Order(StringComparer.Ordinal)
             .ToList();
         var references = new Dictionary<string, List<string>>();
@@ -74,14 +80,22 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             foreach (var subject in _subjects)
             {
                 var versions = await GetRegisteredVersionsAsync(subject, cancellation);
-                references[subject] = [.. versions.SelectMany(resource => resource.References).Select(link => ResolveSubjectName(subject, link))];
+                references[subject] =
+                [
+                    .. versions.SelectMany(resource => resource.References)
+                        .Select(link => ResolveSubjectName(subject, link)),
+                ];
             }
         }
 
         // A subject that a remaining one refers to stays. The others go after those that refer to them.
-        var remaining = _subjects.Except(unusedSubjects).Concat(_targets.Values.SelectMany(targets => targets).Select(target => target.Subject));
+        var remaining = _subjects.Except(unusedSubjects)
+            .Concat(_targets.Values.SelectMany(targets => targets).Select(target => target.Subject));
         var needed = Dependencies.SortTopologically(remaining, GetReferencedSubjects);
-        foreach (var subject in Enumerable.Reverse(Dependencies.SortTopologically(unusedSubjects, GetReferencedSubjects)).Intersect(unusedSubjects).Except(needed))
+        foreach (var subject in Enumerable.Reverse(
+            Dependencies.SortTopologically(unusedSubjects, GetReferencedSubjects))
+            .Intersect(unusedSubjects)
+            .Except(needed))
         {
             plan.Delete(
                 "subject",
@@ -94,9 +108,11 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     /// <summary>A reference without a context means that of the subject that has it.</summary>
-    private static string ResolveSubjectName(string subject, SchemaLink link) => SchemaContexts.Within(SchemaContexts.Of(subject), link.Subject);
+    private static string ResolveSubjectName(string subject, SchemaLink link) =>
+        SchemaContexts.Within(SchemaContexts.Of(subject), link.Subject);
 
-    private async Task PlanSubjectLevelAsync(SubjectResource subject, bool changesGlobalLevel, CancellationToken cancellation)
+    private async Task PlanSubjectLevelAsync(
+        SubjectResource subject, bool changesGlobalLevel, CancellationToken cancellation)
     {
         var before = await Schemas.Registry.GetAsync(Compatibility, subject.Name, cancellation);
         var own = subject.Compatibility;
@@ -137,7 +153,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         return before != after;
     }
 
-    private async Task PlanWithDependenciesAsync(SubjectResource subject, SchemaResource version, CancellationToken cancellation)
+    private async Task PlanWithDependenciesAsync(
+        SubjectResource subject, SchemaResource version, CancellationToken cancellation)
     {
         if (!_visited.TryAdd(version, false))
         {
@@ -165,9 +182,11 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
                 }
             }
 
-            await PlanVersionAsync(subject, version, earlier.FindAll(resource => !_numbers.ContainsKey(resource)), cancellation);
+            await PlanVersionAsync(
+                subject, version, earlier.FindAll(resource => !_numbers.ContainsKey(resource)), cancellation);
         }
-        catch (Exception e) when (e is InvalidSchemaException or ServiceException { Code: 422 or (>= 42200 and < 42300) })
+        catch (Exception e)
+            when (e is InvalidSchemaException or ServiceException { Code: 422 or (>= 42200 and < 42300) })
         {
             plan.Reject(version, $"A schema of the subject '{subject.Name}' is not valid: {e.Message}");
         }
@@ -176,17 +195,22 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     /// <param name="pending">The earlier versions that the plan registers.</param>
-    private async Task PlanVersionAsync(SubjectResource subject, SchemaResource version, List<SchemaResource> pending, CancellationToken cancellation)
+    private async Task PlanVersionAsync(
+        SubjectResource subject, SchemaResource version, List<SchemaResource> pending, CancellationToken cancellation)
     {
         var name = subject.Name;
         var exists = _subjects.Contains(subject.Name);
         var isKnown = exists && _targets[version].TrueForAll(target => _numbers.ContainsKey(target.Schema));
-        if (isKnown && await Schemas.FindVersionAsync(name, version, GetNumberedReferences(version), cancellation) is { } number)
+        if (isKnown
+            && await Schemas.FindVersionAsync(name, version, GetNumberedReferences(version), cancellation)
+                is { } number)
         {
             _numbers[version] = number;
-            if (ReferenceEquals(version, subject.Versions[^1]) && (await Schemas.Registry.ListVersionsAsync(name, cancellation)).Max() > number)
+            if (ReferenceEquals(version, subject.Versions[^1])
+                && (await Schemas.Registry.ListVersionsAsync(name, cancellation)).Max() > number)
             {
-                plan.AddNote($"The subject '{name}' has later versions than the file's last, which is its version {number}. They stay.");
+                plan.AddNote(
+                    $"The subject '{name}' has later versions than the file's last, which is its version {number}. They stay.");
             }
 
             return;
@@ -204,11 +228,14 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             problems = await CheckCompatibilityLocallyAsync(name, version, [.. registered, .. pending], cancellation);
         }
 
-        // An exported history may have been registered under another level. No client depends on a subject that does not exist yet.
+        // An exported history may have been registered under another level. No client depends on a subject that does
+        // not exist yet.
         var isHistory = problems.Count > 0 && !exists && version.Number is not null;
         if (problems.Count > 0 && !isHistory)
         {
-            plan.Reject(version, $"A schema of the subject '{name}' is not compatible ({_levels[name].Level}): {string.Join(" ", problems)}");
+            plan.Reject(
+                version,
+                $"A schema of the subject '{name}' is not compatible ({_levels[name].Level}): {string.Join(" ", problems)}");
         }
 
         var mode = (await Schemas.Registry.GetAsync(RegistrySetting.Mode, name, cancellation)).InForce;
@@ -245,7 +272,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     private List<SchemaReference> GetNumberedReferences(SchemaResource version) =>
-        _targets[version].ConvertAll(target => new SchemaReference(target.Link.Name, target.Link.Subject, _numbers[target.Schema]));
+        _targets[version].ConvertAll(
+            target => new SchemaReference(target.Link.Name, target.Link.Subject, _numbers[target.Schema]));
 
     private async Task<List<string>> CheckCompatibilityLocallyAsync(
         string subject, SchemaResource version, List<SchemaResource> before, CancellationToken cancellation)
@@ -285,7 +313,10 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     /// <param name="known">The versions that were met. Null stands for one whose references are being followed.</param>
     private async Task<List<ReferencedSchema>> LoadReferencedSchemasAsync(
-        string subject, SchemaResource version, Dictionary<SchemaResource, List<ReferencedSchema>?> known, CancellationToken cancellation)
+        string subject,
+        SchemaResource version,
+        Dictionary<SchemaResource, List<ReferencedSchema>?> known,
+        CancellationToken cancellation)
     {
         if (!known.TryAdd(version, null))
         {
@@ -295,15 +326,21 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         var texts = new List<ReferencedSchema>();
         foreach (var target in await ResolveReferencesAsync(subject, version, cancellation))
         {
-            texts.Add(new(target.Link.Name, target.Schema.Text, await LoadReferencedSchemasAsync(target.Subject, target.Schema, known, cancellation)));
+            texts.Add(
+                new(target.Link.Name, target.Schema.Text, await LoadReferencedSchemasAsync(
+                    target.Subject, target.Schema, known, cancellation)));
         }
 
         known[version] = texts;
         return texts;
     }
 
-    /// <summary>Finds what references mean. Numbers differ between registries, so a version of the file with that number goes first.</summary>
-    private async Task<List<Target>> ResolveReferencesAsync(string subject, SchemaResource version, CancellationToken cancellation)
+    /// <summary>
+    /// Finds what references mean. Numbers differ between registries, so a version of the file with that number goes
+    /// first.
+    /// </summary>
+    private async Task<List<Target>> ResolveReferencesAsync(
+        string subject, SchemaResource version, CancellationToken cancellation)
     {
         if (_targets.TryGetValue(version, out var known))
         {
@@ -318,7 +355,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             var schema = FindByNumber(inFile, link)
                 ?? FindByNumber(await GetRegisteredVersionsAsync(name, cancellation), link)
                 ?? FindByPosition(name, inFile, link)
-                ?? throw new InvalidSchemaException($"Neither the file nor the registry has the version of '{name}' that it refers to.");
+                ?? throw new InvalidSchemaException(
+                    $"Neither the file nor the registry has the version of '{name}' that it refers to.");
             targets.Add(new(link, name, schema));
         }
 

@@ -5,12 +5,16 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>Reads and registers whole versions of subjects: with the metadata and rules that <see cref="SubjectRegistry"/> leaves aside.</summary>
+/// <summary>
+/// Reads and registers whole versions of subjects: with the metadata and rules that <see cref="SubjectRegistry"/>
+/// leaves aside.
+/// </summary>
 internal sealed class SchemaResources(HttpClient http)
 {
     private const string Avro = "AVRO";
 
-    private readonly JsonService _service = new(http, http.BaseAddress!, "The schema registry", "application/vnd.schemaregistry.v1+json");
+    private readonly JsonService _service =
+        new(http, http.BaseAddress!, "The schema registry", "application/vnd.schemaregistry.v1+json");
 
     public SubjectRegistry Registry { get; } = new(http, http.BaseAddress!);
 
@@ -24,13 +28,20 @@ internal sealed class SchemaResources(HttpClient http)
         }
 
         var general = await ReadCompatibilityAsync("");
-        return set with { Schemas = subjects, Compatibility = general == RegistrySetting.Compatibility.Values[0] ? null : general };
+        return set with
+        {
+            Schemas = subjects,
+            Compatibility = general == RegistrySetting.Compatibility.Values[0] ? null : general,
+        };
 
         async Task<string?> ReadCompatibilityAsync(string subject)
         {
             var path = subject.Length == 0 ? "config" : $"config/{Encode(subject)}";
             var settings = await SendAllowingNotFoundAsync(HttpMethod.Get, path, null, cancellation);
-            var others = (settings as JsonObject ?? []).Select(pair => pair.Key).Except([RegistrySetting.Compatibility.Responded]).ToList();
+            var others = (settings as JsonObject ?? [])
+                .Select(pair => pair.Key)
+                .Except([RegistrySetting.Compatibility.Responded])
+                .ToList();
             if (others.Count > 0)
             {
                 var owner = subject.Length == 0 ? "the registry" : $"the subject '{subject}'";
@@ -43,7 +54,11 @@ internal sealed class SchemaResources(HttpClient http)
 
     /// <summary>The subjects of all contexts, by name.</summary>
     public async Task<List<string>> ListAsync(CancellationToken cancellation) =>
-        [.. (await _service.GetAsync("subjects", cancellation) as JsonArray ?? []).Select(name => (string)name!).Order(StringComparer.Ordinal)];
+        [
+            .. (await _service.GetAsync("subjects", cancellation) as JsonArray ?? [])
+                .Select(name => (string)name!)
+                .Order(StringComparer.Ordinal),
+        ];
 
     public async Task<List<SchemaResource>> ReadVersionsAsync(string subject, CancellationToken cancellation)
     {
@@ -57,7 +72,9 @@ internal sealed class SchemaResources(HttpClient http)
                 (string)response["schema"]!,
                 [
                     .. (response["references"] as JsonArray ?? [])
-                        .Select(node => new SchemaLink((string)node!["name"]!, (string)node["subject"]!, (int)node["version"]!))
+                        .Select(
+                            node => new SchemaLink(
+                                (string)node!["name"]!, (string)node["subject"]!, (int)node["version"]!))
                 ],
                 response["metadata"]?.ToJsonString(),
                 response["ruleSet"]?.ToJsonString()));
@@ -68,33 +85,51 @@ internal sealed class SchemaResources(HttpClient http)
 
     /// <returns>The number of the version that has this schema; null if none has.</returns>
     public async Task<int?> FindVersionAsync(
-        string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation) =>
-        (int?)(await SendAllowingNotFoundAsync(HttpMethod.Post, $"subjects/{Encode(subject)}", CreateRequestBody(schema, references), cancellation))?["version"];
+        string subject,
+        SchemaResource schema,
+        IReadOnlyList<SchemaReference> references,
+        CancellationToken cancellation) =>
+        (int?)(await SendAllowingNotFoundAsync(
+            HttpMethod.Post,
+            $"subjects/{Encode(subject)}",
+            CreateRequestBody(schema, references),
+            cancellation))?["version"];
 
     /// <returns>Why the registry would not take the schema; empty if it would.</returns>
     public async Task<IEnumerable<string>> CheckAsync(
-        string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation)
+        string subject,
+        SchemaResource schema,
+        IReadOnlyList<SchemaReference> references,
+        CancellationToken cancellation)
     {
         var path = $"compatibility/subjects/{Encode(subject)}/versions?verbose=true";
-        var response = (await _service.SendAsync(HttpMethod.Post, path, CreateRequestBody(schema, references), cancellation))!;
+        var response =
+            (await _service.SendAsync(HttpMethod.Post, path, CreateRequestBody(schema, references), cancellation))!;
         if ((bool)response["is_compatible"]!)
         {
             return [];
         }
 
         var messages = (response["messages"] as JsonArray ?? []).Select(node => (string)node!);
-        return SchemaProblems.Read(messages).Select(problem => problem.Reason).DefaultIfEmpty("The registry does not say why.");
+        return SchemaProblems.Read(messages)
+            .Select(problem => problem.Reason)
+            .DefaultIfEmpty("The registry does not say why.");
     }
 
     /// <returns>The number of its version.</returns>
     public async Task<int> RegisterAsync(
-        string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation)
+        string subject,
+        SchemaResource schema,
+        IReadOnlyList<SchemaReference> references,
+        CancellationToken cancellation)
     {
         var path = $"subjects/{Encode(subject)}/versions";
-        var response = await _service.SendAsync(HttpMethod.Post, path, CreateRequestBody(schema, references), cancellation);
+        var response =
+            await _service.SendAsync(HttpMethod.Post, path, CreateRequestBody(schema, references), cancellation);
         return (int?)response?["version"]
             ?? await FindVersionAsync(subject, schema, references, cancellation)
-            ?? throw new ServiceException(404, $"The registry does not find the schema that it has taken for '{subject}'.");
+            ?? throw new ServiceException(
+                404, $"The registry does not find the schema that it has taken for '{subject}'.");
     }
 
     private static JsonObject CreateRequestBody(SchemaResource schema, IReadOnlyList<SchemaReference> references)
@@ -115,7 +150,8 @@ internal sealed class SchemaResources(HttpClient http)
 
     private static string Encode(string text) => Uri.EscapeDataString(text);
 
-    private async Task<JsonNode?> SendAllowingNotFoundAsync(HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
+    private async Task<JsonNode?> SendAllowingNotFoundAsync(
+        HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
     {
         try
         {

@@ -21,7 +21,9 @@ internal sealed class SettingDifference
         var own = SelectOwnSettings(owner, current).ToDictionary(setting => setting.Name);
         foreach (var (name, value) in wanted)
         {
-            var before = current.GetValueOrDefault(name) is { } entry && entry.Source == GetConfigSource(owner) ? entry : null;
+            var before = current.GetValueOrDefault(name) is { } entry && entry.Source == GetConfigSource(owner)
+                ? entry
+                : null;
             if (!plan.CheckValueAvailable(resource, $"setting {name} of {owner}", value, isSet: before is not null))
             {
                 continue;
@@ -32,7 +34,9 @@ internal sealed class SettingDifference
                 continue;
             }
 
-            var isSecret = value.Source is not null || before?.IsSensitive == true || Secrets.IsSecret(name, value.Text!);
+            var isSecret = value.Source is not null
+                || before?.IsSensitive == true
+                || Secrets.IsSecret(name, value.Text!);
             plan.Secrets.Add(isSecret ? value.Text : null);
             Changes.Add(ConfigChange.Set(name, value.Text!));
             Details.Add($"{name}: {DescribeChange(before, value, isSecret)}");
@@ -45,7 +49,8 @@ internal sealed class SettingDifference
             own.Remove("min.insync.replicas");
         }
 
-        foreach (var (name, before) in own.Where(setting => !wanted.ContainsKey(setting.Key) && plan.TryPrune($"setting {setting.Key} of {owner}")))
+        foreach (var (name, before) in own.Where(
+            setting => !wanted.ContainsKey(setting.Key) && plan.TryPrune($"setting {setting.Key} of {owner}")))
         {
             Changes.Add(ConfigChange.Reset(name));
             Details.Add($"{name}: {ToExportedValue(before)} -> (default)");
@@ -58,12 +63,16 @@ internal sealed class SettingDifference
     public List<string> Details { get; } = [];
 
     /// <summary>Null if no change can make brokers delete records.</summary>
-    public string? Loss => _risks.Count == 0 ? null : $"The change of {string.Join(" and ", _risks)} may delete records.";
+    public string? Loss =>
+        _risks.Count == 0 ? null : $"The change of {string.Join(" and ", _risks)} may delete records.";
 
-    public static Dictionary<string, Given> Export(ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) =>
+    public static Dictionary<string, Given> Export(
+        ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) =>
         SelectOwnSettings(owner, settings).ToDictionary(setting => setting.Name, ToExportedValue);
 
-    /// <summary>Brokers hide sensitive values, so these cannot be compared, and are set again only on request.</summary>
+    /// <summary>
+    /// Brokers hide sensitive values, so these cannot be compared, and are set again only on request.
+    /// </summary>
     private static bool IsUpToDate(ConfigEntry setting, string value, PlanOptions options) =>
         setting.IsSensitive ? !options.RenewsSecrets : HasValue(setting, value);
 
@@ -78,11 +87,19 @@ internal sealed class SettingDifference
     }
 
     private static Given ToExportedValue(ConfigEntry setting) =>
-        setting.IsSensitive || Secrets.IsSecret(setting.Name, setting.Value ?? "") ? Given.Withheld : new Given(setting.Value ?? "");
+        setting.IsSensitive || Secrets.IsSecret(setting.Name, setting.Value ?? "")
+            ? Given.Withheld
+            : new Given(setting.Value ?? "");
 
-    /// <summary>Leaves out the lists of throttled replicas: they belong to a reassignment that runs, and name this cluster's brokers.</summary>
-    private static IEnumerable<ConfigEntry> SelectOwnSettings(ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) => settings.Values
-        .Where(setting => setting.Source == GetConfigSource(owner) && !setting.Name.EndsWith(".throttled.replicas", StringComparison.Ordinal))
+    /// <summary>
+    /// Leaves out the lists of throttled replicas: they belong to a reassignment that runs, and name this cluster's
+    /// brokers.
+    /// </summary>
+    private static IEnumerable<ConfigEntry> SelectOwnSettings(
+        ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) => settings.Values
+        .Where(
+            setting => setting.Source == GetConfigSource(owner)
+                && !setting.Name.EndsWith(".throttled.replicas", StringComparison.Ordinal))
         .OrderBy(setting => setting.Name, StringComparer.Ordinal);
 
     private static ConfigSource GetConfigSource(ConfigResource owner) => owner.Type switch
@@ -93,13 +110,16 @@ internal sealed class SettingDifference
     };
 
     /// <summary>Brokers report a value as they have parsed it: <c>0.50</c> comes back as <c>0.5</c>.</summary>
-    private static bool HasValue(ConfigEntry setting, string value) => ParseValue(setting.Type, setting.Value ?? "").Equals(ParseValue(setting.Type, value));
+    private static bool HasValue(ConfigEntry setting, string value) =>
+        ParseValue(setting.Type, setting.Value ?? "").Equals(ParseValue(setting.Type, value));
 
     private static object ParseValue(ConfigType type, string text) => type switch
     {
         ConfigType.Boolean when bool.TryParse(text, out var flag) => flag,
-        ConfigType.Short or ConfigType.Int or ConfigType.Long when long.TryParse(text, CultureInfo.InvariantCulture, out var whole) => whole,
-        ConfigType.Double when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
+        ConfigType.Short or ConfigType.Int or ConfigType.Long
+            when long.TryParse(text, CultureInfo.InvariantCulture, out var whole) => whole,
+        ConfigType.Double
+            when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
         ConfigType.List => string.Join(',', text.Split(',', StringSplitOptions.TrimEntries)),
         _ => text.Trim(),
     };
@@ -131,13 +151,17 @@ internal sealed class SettingDifference
     private void RecordDataLossRisk(ConfigResource owner, string name, ConfigEntry? before, string? after)
     {
         const string BrokerPrefix = "log.";
-        var hasBrokerPrefix = owner == ConfigResource.AllBrokers && name.StartsWith(BrokerPrefix, StringComparison.Ordinal);
+        var hasBrokerPrefix = owner == ConfigResource.AllBrokers
+            && name.StartsWith(BrokerPrefix, StringComparison.Ordinal);
         var topicSetting = hasBrokerPrefix ? name[BrokerPrefix.Length..] : name;
         var isRisk = topicSetting switch
         {
-            _ when RetentionLimits.Contains(topicSetting) => MayLowerLimit(ParseLimit(before?.Value), ParseLimit(after)),
-            "cleanup.policy" => after is null || SplitPolicies(after).Except(SplitPolicies(before?.Value ?? "delete")).Any(),
-            "remote.log.delete.on.disable" => after is not null && !string.Equals(after.Trim(), "false", StringComparison.OrdinalIgnoreCase),
+            _ when RetentionLimits.Contains(topicSetting) =>
+                MayLowerLimit(ParseLimit(before?.Value), ParseLimit(after)),
+            "cleanup.policy" =>
+                after is null || SplitPolicies(after).Except(SplitPolicies(before?.Value ?? "delete")).Any(),
+            "remote.log.delete.on.disable" =>
+                after is not null && !string.Equals(after.Trim(), "false", StringComparison.OrdinalIgnoreCase),
             "remote.storage.enable" => before?.Value == "true" && (after is null || !HasValue(before, after)),
             _ => false,
         };
@@ -146,6 +170,7 @@ internal sealed class SettingDifference
             _risks.Add(name);
         }
 
-        static string[] SplitPolicies(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        static string[] SplitPolicies(string text) =>
+            text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -14,16 +14,19 @@ internal sealed class SettingResources(ResourceServers servers)
 
     public async Task<IReadOnlyList<SettingsResource>> ExportGroupsAsync(CancellationToken cancellation)
     {
-        var described = await servers.Admin.DescribeConfigsAsync(await ListGroupsAsync(cancellation), cancellation: cancellation);
+        var described =
+            await servers.Admin.DescribeConfigsAsync(await ListGroupsAsync(cancellation), cancellation: cancellation);
         // Older brokers know no settings of groups.
-        if (described.Errors.Values.Any(error => error.Code is not (ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion)))
+        if (described.Errors.Values.Any(
+            error => error.Code is not (ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion)))
         {
             described.ThrowIfFailed();
         }
 
         return
         [
-            .. described.Values.Select(group => new SettingsResource(group.Key.Name, SettingDifference.Export(group.Key, group.Value)))
+            .. described.Values.Select(
+                group => new SettingsResource(group.Key.Name, SettingDifference.Export(group.Key, group.Value)))
                 .Where(group => group.Settings.Count > 0)
                 .OrderBy(group => group.Name, StringComparer.Ordinal)
         ];
@@ -38,30 +41,42 @@ internal sealed class SettingResources(ResourceServers servers)
 
         if (wanted.Groups is { } groups)
         {
-            var others = (await ExportGroupsAsync(cancellation)).ExceptBy(groups.Select(group => group.Name), group => group.Name);
-            foreach (var group in groups.Concat(others.Select(other => new SettingsResource(other.Name, new Dictionary<string, Given>()))))
+            var others = (await ExportGroupsAsync(cancellation))
+                .ExceptBy(groups.Select(group => group.Name), group => group.Name);
+            foreach (var group in groups.Concat(
+                others.Select(other => new SettingsResource(other.Name, new Dictionary<string, Given>()))))
             {
                 await PlanSettingsAsync("group", ConfigResource.Group(group.Name), group, plan, cancellation);
             }
         }
     }
 
-    private async Task PlanSettingsAsync(string kind, ConfigResource owner, SettingsResource wanted, ResourcePlan plan, CancellationToken cancellation)
+    private async Task PlanSettingsAsync(
+        string kind, ConfigResource owner, SettingsResource wanted, ResourcePlan plan, CancellationToken cancellation)
     {
         var admin = servers.Admin;
-        var difference = new SettingDifference(wanted, owner, wanted.Settings, await admin.DescribeConfigsAsync(owner, cancellation), plan);
+        var difference = new SettingDifference(
+            wanted, owner, wanted.Settings, await admin.DescribeConfigsAsync(owner, cancellation), plan);
         if (difference.Changes.Count == 0)
         {
             return;
         }
 
-        var changes = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>> { [owner] = difference.Changes };
+        var changes = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>
+        {
+            [owner] = difference.Changes,
+        };
         foreach (var error in (await admin.AlterConfigsAsync(changes, validateOnly: true, cancellation)).Errors.Values)
         {
             plan.Reject(wanted, error.Message);
         }
 
-        plan.Add(new(ChangeAction.Update, kind, wanted.Name, difference.Details, stop => admin.AlterConfigsAsync(owner, difference.Changes, stop))
+        plan.Add(new(
+            ChangeAction.Update,
+            kind,
+            wanted.Name,
+            difference.Details,
+            stop => admin.AlterConfigsAsync(owner, difference.Changes, stop))
         {
             Loss = difference.Loss,
         });
@@ -76,7 +91,8 @@ internal sealed class SettingResources(ResourceServers servers)
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnsupportedVersion)
         {
-            return (await servers.Admin.ListGroupsAsync(cancellation: cancellation)).Select(group => ConfigResource.Group(group.Id));
+            return (await servers.Admin.ListGroupsAsync(cancellation: cancellation))
+                .Select(group => ConfigResource.Group(group.Id));
         }
     }
 }

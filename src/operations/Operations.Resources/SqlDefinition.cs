@@ -22,7 +22,10 @@ internal sealed partial class SqlDefinition
     public SqlDefinition(string text)
     {
         Text = text;
-        var tokens = Word().Matches(text).Where(match => !match.Groups["comment"].Success && match.Value != ";").ToList();
+        var tokens = Word()
+            .Matches(text)
+            .Where(match => !match.Groups["comment"].Success && match.Value != ";")
+            .ToList();
         _words = tokens.ConvertAll(match => NormalizeWord(match.Value));
         if (_words is ["CREATE", "OR", "REPLACE", ..])
         {
@@ -79,7 +82,9 @@ internal sealed partial class SqlDefinition
 
     public string Text { get; }
 
-    /// <summary><c>stream</c>, <c>table</c> or one of the constants; empty for a statement that defines nothing.</summary>
+    /// <summary>
+    /// <c>stream</c>, <c>table</c> or one of the constants; empty for a statement that defines nothing.
+    /// </summary>
     public string Kind { get; }
 
     /// <summary>As the server stores it.</summary>
@@ -122,7 +127,8 @@ internal sealed partial class SqlDefinition
         }
     }
 
-    public bool UsesRegistry => _words.Exists(word => word.ToUpperInvariant() is "'AVRO'" or "'PROTOBUF'" or "'JSON_SR'");
+    public bool UsesRegistry =>
+        _words.Exists(word => word.ToUpperInvariant() is "'AVRO'" or "'PROTOBUF'" or "'JSON_SR'");
 
     /// <summary>The statement as <c>CREATE OR REPLACE</c>.</summary>
     public string Replacing
@@ -140,8 +146,12 @@ internal sealed partial class SqlDefinition
 
     public bool Mentions(string name) => _words.Contains(name);
 
-    /// <summary>Ignores comments, blanks, the case of words, other names of the same type, <c>OR REPLACE</c> and <c>IF NOT EXISTS</c>.</summary>
-    public bool IsSameAs(SqlDefinition other) => _words.Select(NormalizeTypeName).SequenceEqual(other._words.Select(NormalizeTypeName));
+    /// <summary>
+    /// Ignores comments, blanks, the case of words, other names of the same type, <c>OR REPLACE</c> and
+    /// <c>IF NOT EXISTS</c>.
+    /// </summary>
+    public bool IsSameAs(SqlDefinition other) =>
+        _words.Select(NormalizeTypeName).SequenceEqual(other._words.Select(NormalizeTypeName));
 
     /// <summary>Keeps string literals, unquotes quoted identifiers, and converts other words to upper case.</summary>
     private static string NormalizeWord(string token) => token[0] switch

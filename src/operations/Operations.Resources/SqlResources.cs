@@ -27,8 +27,10 @@ internal sealed class SqlResources(ResourceServers servers)
                 note($"The maps in the type {existing.Definition.Name} are written with keys of STRING: the server does not tell the type of keys.");
             }
 
-            var settings = existing.Query?.Settings.OrderBy(setting => setting.Key, StringComparer.Ordinal).ToList() ?? [];
-            statements.AddRange(settings.Select(setting => $"SET {QuoteLiteral(setting.Key)} = {QuoteLiteral(setting.Value)};"));
+            var settings = existing.Query?.Settings.OrderBy(setting => setting.Key, StringComparer.Ordinal).ToList()
+                ?? [];
+            statements.AddRange(
+                settings.Select(setting => $"SET {QuoteLiteral(setting.Key)} = {QuoteLiteral(setting.Value)};"));
             statements.Add(existing.Definition.Text);
             statements.AddRange(settings.Select(setting => $"UNSET {QuoteLiteral(setting.Key)};"));
         }
@@ -40,7 +42,10 @@ internal sealed class SqlResources(ResourceServers servers)
 
     /// <param name="topics">The topics that exist when the statements run, with their numbers of partitions.</param>
     public async Task PlanAsync(
-        IReadOnlyList<SqlResource> file, IReadOnlyDictionary<string, int> topics, ResourcePlan plan, CancellationToken cancellation)
+        IReadOnlyList<SqlResource> file,
+        IReadOnlyDictionary<string, int> topics,
+        ResourcePlan plan,
+        CancellationToken cancellation)
     {
         var existing = await ReadDeployedStatementsAsync(cancellation);
         var wanted = ParseSteps(file, plan);
@@ -52,7 +57,11 @@ internal sealed class SqlResources(ResourceServers servers)
         }
 
         await CheckSettingsAsync(plan, cancellation);
-        plan.UsedTopics.Add(existing.Except(strays).Where(kept => kept.Definition.IsSource).Select(source => source.Topic).OfType<string>());
+        plan.UsedTopics.Add(
+            existing.Except(strays)
+                .Where(kept => kept.Definition.IsSource)
+                .Select(source => source.Topic)
+                .OfType<string>());
         await FindNewTopicsAsync(file, existing, plan, cancellation);
 
         // In reverse, so that each goes before what it reads.
@@ -62,11 +71,13 @@ internal sealed class SqlResources(ResourceServers servers)
             var name = stray.Definition.Name;
             if (plan.Options.Prune && wanted.Exists(step => IsUsedBy(stray.Definition, step.Definition)))
             {
-                plan.Reject(null, $"The {kind} {name} cannot be pruned: statements of the file use it. Add its own statement.");
+                plan.Reject(
+                    null, $"The {kind} {name} cannot be pruned: statements of the file use it. Add its own statement.");
             }
 
             var statement = FormatDrop(stray);
-            plan.Delete(kind, name, DescribeLoss(stray), stop => ExecuteStatementAsync(statement, [], stop), [statement]);
+            plan.Delete(
+                kind, name, DescribeLoss(stray), stop => ExecuteStatementAsync(statement, [], stop), [statement]);
         }
 
         if (_steps.Count > 0 && plan.Options.DryRun is { } dryRun)
@@ -105,7 +116,9 @@ internal sealed class SqlResources(ResourceServers servers)
 
     private static string FormatTerminate(Existing query) => $"TERMINATE {QuoteIdentifier(query.Query!.Id)};";
 
-    /// <summary>Whether a statement is about something that exists. An <c>INSERT INTO</c> has no name but its text.</summary>
+    /// <summary>
+    /// Whether a statement is about something that exists. An <c>INSERT INTO</c> has no name but its text.
+    /// </summary>
     private static bool IsSameObject(SqlDefinition wanted, Existing existing) => existing.Definition switch
     {
         { IsSource: true } source => wanted.IsSource && wanted.Name == source.Name,
@@ -161,7 +174,8 @@ internal sealed class SqlResources(ResourceServers servers)
         {
             if (before.Query is null && wanted.Reads.Any())
             {
-                plan.AddNote($"The query of {name} was terminated, and is not started again. Drop {name} to have it created again.");
+                plan.AddNote(
+                    $"The query of {name} was terminated, and is not started again. Drop {name} to have it created again.");
             }
         }
         else if (wanted.Kind == SqlDefinition.Type)
@@ -170,11 +184,18 @@ internal sealed class SqlResources(ResourceServers servers)
         }
         else if (wanted.Kind == SqlDefinition.View || before.Definition.Kind == SqlDefinition.View)
         {
-            plan.Reject(step.Resource, $"A materialized view cannot be replaced. Drop {name} first, or give the new definition another name.");
+            plan.Reject(
+                step.Resource,
+                $"A materialized view cannot be replaced. Drop {name} first, or give the new definition another name.");
         }
         else
         {
-            AddStep(ChangeAction.Update, wanted.Kind, step with { Definition = new(wanted.Replacing) }, plan, before.Definition.Text);
+            AddStep(
+                ChangeAction.Update,
+                wanted.Kind,
+                step with { Definition = new(wanted.Replacing) },
+                plan,
+                before.Definition.Text);
         }
     }
 
@@ -201,16 +222,25 @@ internal sealed class SqlResources(ResourceServers servers)
         var wanted = step.Definition;
         var name = wanted.Name;
         var replaced = strays.FindAll(stray =>
-            stray.Definition.Kind == wanted.Kind && stray.Definition.Name == name && stray.Definition.Reads.SequenceEqual(wanted.Reads));
+            stray.Definition.Kind == wanted.Kind
+                && stray.Definition.Name == name
+                && stray.Definition.Reads.SequenceEqual(wanted.Reads));
         foreach (var old in replaced)
         {
             if (!plan.Options.Prune)
             {
-                plan.Reject(step.Resource, $"The query {old.Query!.Id} writes the same source into {name}. Terminate it, or use --prune.");
+                plan.Reject(
+                    step.Resource,
+                    $"The query {old.Query!.Id} writes the same source into {name}. Terminate it, or use --prune.");
             }
 
             strays.Remove(old);
-            plan.Add(new(ChangeAction.Delete, wanted.Kind, name, [FormatTerminate(old)], stop => ExecuteStatementAsync(FormatTerminate(old), [], stop))
+            plan.Add(new(
+                ChangeAction.Delete,
+                wanted.Kind,
+                name,
+                [FormatTerminate(old)],
+                stop => ExecuteStatementAsync(FormatTerminate(old), [], stop))
             {
                 Loss = "Its position is lost: the query that follows it begins as a new one does.",
             });
@@ -225,10 +255,13 @@ internal sealed class SqlResources(ResourceServers servers)
             action,
             kind,
             step.Definition.Name,
-            before is null ? [.. PrefixLines("", text)] : [.. PrefixLines("was: ", before), .. PrefixLines("now: ", text)],
+            before is null
+                ? [.. PrefixLines("", text)]
+                : [.. PrefixLines("was: ", before), .. PrefixLines("now: ", text)],
             stop => ExecuteStatementAsync(text, step.Settings, stop)));
 
-        static IEnumerable<string> PrefixLines(string prefix, string text) => text.ReplaceLineEndings("\n").Split('\n').Select(line => prefix + line);
+        static IEnumerable<string> PrefixLines(string prefix, string text) =>
+            text.ReplaceLineEndings("\n").Split('\n').Select(line => prefix + line);
     }
 
     /// <summary>Asks the server about the settings of the statements that will run.</summary>
@@ -253,7 +286,8 @@ internal sealed class SqlResources(ResourceServers servers)
     }
 
     /// <summary>Adds the topics of the streams and tables that the plan creates or replaces to the used ones.</summary>
-    private async Task FindNewTopicsAsync(IReadOnlyList<SqlResource> file, List<Existing> existing, ResourcePlan plan, CancellationToken cancellation)
+    private async Task FindNewTopicsAsync(
+        IReadOnlyList<SqlResource> file, List<Existing> existing, ResourcePlan plan, CancellationToken cancellation)
     {
         var sources = _steps.FindAll(step => step.Definition.IsSource);
         if (sources.Count == 0)
@@ -262,9 +296,13 @@ internal sealed class SqlResources(ResourceServers servers)
         }
 
         using var sql = new SqlClient(servers.Sql());
-        var types = existing.Select(type => type.Definition).Where(type => type.Kind == SqlDefinition.Type).Select(type => type.Text).ToList();
+        var types = existing.Select(type => type.Definition)
+            .Where(type => type.Kind == SqlDefinition.Type)
+            .Select(type => type.Text)
+            .ToList();
         List<string> statements = [.. types, .. file.Select(resource => resource.Statement)];
-        var topics = plan.Options.SqlTopics?.Invoke(await SqlCatalog.LoadSettingsAsync(sql, cancellation), statements) ?? [];
+        var topics = plan.Options.SqlTopics?.Invoke(await SqlCatalog.LoadSettingsAsync(sql, cancellation), statements)
+            ?? [];
         var topicOf = file.Zip(topics.Skip(types.Count)).ToLookup(pair => pair.First, pair => pair.Second);
         foreach (var (resource, definition, _) in sources)
         {
@@ -275,15 +313,18 @@ internal sealed class SqlResources(ResourceServers servers)
             else
             {
                 plan.UsedTopics.Unknown.Add(
-                    (resource, $"only the server can tell the topic of {definition.Name}. Apply the file without --prune first."));
+                    (resource,
+                        $"only the server can tell the topic of {definition.Name}. Apply the file without --prune first."));
             }
         }
     }
 
     /// <summary>Runs the existing statements, and then the new ones, without a cluster.</summary>
-    private void ValidateWithDryRun(SqlDryRun dryRun, List<Existing> existing, IReadOnlyDictionary<string, int> topics, ResourcePlan plan)
+    private void ValidateWithDryRun(
+        SqlDryRun dryRun, List<Existing> existing, IReadOnlyDictionary<string, int> topics, ResourcePlan plan)
     {
-        List<SqlDefinition> all = [.. existing.Select(deployed => deployed.Definition), .. _steps.Select(step => step.Definition)];
+        List<SqlDefinition> all =
+            [.. existing.Select(deployed => deployed.Definition), .. _steps.Select(step => step.Definition)];
         var errors = dryRun(topics, all.ConvertAll(sql => sql.Text));
         var unknown = new HashSet<string> { ProcessingLog };
         foreach (var (at, definition) in all.Index())
@@ -302,16 +343,21 @@ internal sealed class SqlResources(ResourceServers servers)
 
             if (dependsOnUnknown || IsDryRunLimitation(definition, error))
             {
-                plan.AddNote($"The statement for {definition.Name} is checked only when the server runs it. Here it gives: {error}");
+                plan.AddNote(
+                    $"The statement for {definition.Name} is checked only when the server runs it. Here it gives: {error}");
             }
             else
             {
-                plan.Reject(_steps[at - existing.Count].Resource, $"The statement for {definition.Name}: {SqlScript.WithoutPosition(error)}");
+                plan.Reject(
+                    _steps[at - existing.Count].Resource,
+                    $"The statement for {definition.Name}: {SqlScript.WithoutPosition(error)}");
             }
         }
     }
 
-    /// <summary>The dry run has neither the server's custom functions and settings, nor the registry's schemas.</summary>
+    /// <summary>
+    /// The dry run has neither the server's custom functions and settings, nor the registry's schemas.
+    /// </summary>
     private static bool IsDryRunLimitation(SqlDefinition definition, string error)
     {
         var lacksFunction = error.StartsWith("There is no function named", StringComparison.Ordinal);
@@ -322,7 +368,8 @@ internal sealed class SqlResources(ResourceServers servers)
         return lacksFunction || lacksSetting || lacksSchema;
     }
 
-    private async Task ExecuteStatementAsync(string statement, Dictionary<string, string> settings, CancellationToken cancellation)
+    private async Task ExecuteStatementAsync(
+        string statement, Dictionary<string, string> settings, CancellationToken cancellation)
     {
         using var sql = new SqlClient(servers.Sql());
         var configured = settings.Aggregate(sql, (client, setting) => client.With(setting.Key, setting.Value));
@@ -334,15 +381,25 @@ internal sealed class SqlResources(ResourceServers servers)
     {
         using var sql = new SqlClient(servers.Sql());
         var catalog = await SqlCatalog.LoadAsync(sql, cancellation);
-        var types = (await SqlCatalog.LoadTypesAsync(sql, cancellation)).Select(statement => new Existing(new(statement), null));
+        var types = (await SqlCatalog.LoadTypesAsync(sql, cancellation))
+            .Select(statement => new Existing(new(statement), null));
         var queries = catalog.Queries.Select(query => new Existing(new(query.Statement), query)).ToList();
         // The statement of an altered source has its ALTERs behind it.
         var sources = catalog.Sources.Where(source => source.Name != ProcessingLog).ToDictionary(
             source => source.Name,
-            source => SqlScript.Split(source.Statement).Select(statement => ToExisting(statement.Text, source.Topic)).ToList());
+            source => SqlScript.Split(source.Statement)
+                .Select(statement => ToExisting(statement.Text, source.Topic))
+                .ToList());
         var ordered =
-            Dependencies.SortTopologically(sources.Keys, name => sources[name].SelectMany(existing => existing.Definition.Reads).Where(sources.ContainsKey));
-        return [.. types, .. ordered.SelectMany(name => sources[name]), .. queries.Where(query => query.Definition.Kind == SqlDefinition.Insert)];
+            Dependencies.SortTopologically(
+                sources.Keys,
+                name => sources[name].SelectMany(existing => existing.Definition.Reads).Where(sources.ContainsKey));
+        return
+        [
+            .. types,
+            .. ordered.SelectMany(name => sources[name]),
+            .. queries.Where(query => query.Definition.Kind == SqlDefinition.Insert),
+        ];
 
         Existing ToExisting(string statement, string? topic)
         {

@@ -26,20 +26,23 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     /// <returns>The topics that exist after the plan, with their numbers of partitions.</returns>
-    public async Task<Dictionary<string, int>> PlanAsync(IReadOnlyList<TopicResource> wanted, ResourcePlan plan, CancellationToken cancellation)
+    public async Task<Dictionary<string, int>> PlanAsync(
+        IReadOnlyList<TopicResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
         var admin = servers.Admin;
         var names = (await admin.ListTopicsAsync(includeInternal: true, cancellation)).Select(topic => topic.Name);
         var existing = (await admin.DescribeTopicsAsync(names, cancellation: cancellation)).Values;
         var partitions = existing.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
-        var settings = await ReadSettingsAsync([.. wanted.Select(topic => topic.Name).Where(existing.ContainsKey)], cancellation);
+        var settings =
+            await ReadSettingsAsync([.. wanted.Select(topic => topic.Name).Where(existing.ContainsKey)], cancellation);
         var created = new List<NewTopic>();
         var grown = new List<NewPartitions>();
         var altered = new Dictionary<ConfigResource, IReadOnlyCollection<ConfigChange>>();
         foreach (var topic in wanted)
         {
             var owner = ConfigResource.Topic(topic.Name);
-            var difference = new SettingDifference(topic, owner, topic.Settings, settings.GetValueOrDefault(topic.Name) ?? [], plan);
+            var difference =
+                new SettingDifference(topic, owner, topic.Settings, settings.GetValueOrDefault(topic.Name) ?? [], plan);
             if (!existing.TryGetValue(topic.Name, out var before))
             {
                 created.Add(PlanCreation(topic, difference, plan));
@@ -51,7 +54,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
                 altered[owner] = difference.Changes;
                 var indexLoss = await KeyIndexLoss.FindAsync(admin, owner, difference.Changes, cancellation);
                 plan.Add(
-                    new(ChangeAction.Update, Kind, topic.Name, difference.Details, stop => admin.AlterConfigsAsync(owner, difference.Changes, stop))
+                    new(ChangeAction.Update, Kind, topic.Name, difference.Details, stop =>
+                        admin.AlterConfigsAsync(owner, difference.Changes, stop))
                     {
                         Loss = indexLoss is null ? difference.Loss : $"{indexLoss} {difference.Loss}".TrimEnd(),
                     });
@@ -64,21 +68,26 @@ internal sealed partial class TopicResources(ResourceServers servers)
             }
         }
 
-        // One request for each topic: brokers limit the partitions of a request, and the plan creates them one by one too.
+        // One request for each topic: brokers limit the partitions of a request, and the plan creates them one by one
+        // too.
         var byName = wanted.ToDictionary(topic => topic.Name);
         foreach (var topic in created)
         {
             var validation = await admin.CreateTopicsAsync([topic], validateOnly: true, cancellation);
-            partitions[topic.Name] = topic.Partitions ?? Math.Max(1, validation.Values.GetValueOrDefault(topic.Name)?.Partitions ?? 1);
+            partitions[topic.Name] = topic.Partitions
+                ?? Math.Max(1, validation.Values.GetValueOrDefault(topic.Name)?.Partitions ?? 1);
             RejectErrors(validation, name => name);
         }
 
         // Brokers compare a new name only with the topics that exist.
-        foreach (var collidingNames in created.GroupBy(topic => TopicNames.CollisionKey(topic.Name), topic => topic.Name))
+        foreach (var collidingNames in created.GroupBy(
+            topic => TopicNames.CollisionKey(topic.Name), topic => topic.Name))
         {
             foreach (var name in collidingNames.Skip(1))
             {
-                plan.Reject(byName[name], $"The topic '{name}' collides with '{collidingNames.First()}': brokers do not tell '.' from '_'.");
+                plan.Reject(
+                    byName[name],
+                    $"The topic '{name}' collides with '{collidingNames.First()}': brokers do not tell '.' from '_'.");
             }
         }
 
@@ -98,7 +107,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
 
     public async Task PruneAsync(IReadOnlyList<TopicResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
-        var others = (await ListUserTopicsAsync(cancellation)).ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
+        var others = (await ListUserTopicsAsync(cancellation))
+            .ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
         foreach (var topic in others.Where(topic => !plan.UsedTopics.Contains(topic.Name)))
         {
             plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
@@ -117,7 +127,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     /// <summary>A partition that moves has more replicas for a while.</summary>
-    private static int GetReplicationFactor(TopicDescription topic) => topic.Partitions.Min(partition => partition.Replicas.Count);
+    private static int GetReplicationFactor(TopicDescription topic) =>
+        topic.Partitions.Min(partition => partition.Replicas.Count);
 
     private NewTopic PlanCreation(TopicResource topic, SettingDifference settings, ResourcePlan plan)
     {
@@ -129,7 +140,11 @@ internal sealed partial class TopicResources(ResourceServers servers)
             ChangeAction.Create,
             Kind,
             topic.Name,
-            [$"partitions: {FormatCount(topic.Partitions)}", $"replicas: {FormatCount(topic.Replicas)}", .. settings.Details],
+            [
+                $"partitions: {FormatCount(topic.Partitions)}",
+                $"replicas: {FormatCount(topic.Replicas)}",
+                .. settings.Details,
+            ],
             async stop => (await servers.Admin.CreateTopicsAsync([created], cancellation: stop)).ThrowIfFailed()));
         return created;
 
@@ -168,10 +183,14 @@ internal sealed partial class TopicResources(ResourceServers servers)
         return total;
     }
 
-    /// <summary>The topics of users. Those in which brokers and services keep their state are neither exported nor pruned.</summary>
+    /// <summary>
+    /// The topics of users. Those in which brokers and services keep their state are neither exported nor pruned.
+    /// </summary>
     private async Task<List<TopicListing>> ListUserTopicsAsync(CancellationToken cancellation)
     {
-        var auditTopics = (await servers.Admin.ListPoliciesAsync(cancellation)).Select(entry => entry.Policy.AuditTopic).ToList();
+        var auditTopics = (await servers.Admin.ListPoliciesAsync(cancellation))
+            .Select(entry => entry.Policy.AuditTopic)
+            .ToList();
         var topics = (await servers.Admin.ListTopicsAsync(cancellation: cancellation))
             .Where(topic => !IsServiceTopic(topic.Name) && !auditTopics.Contains(topic.Name))
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)
@@ -181,23 +200,32 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     private static bool IsServiceTopic(string name) =>
-        name.StartsWith('_') || DefaultWorkerTopics.Contains(name) || name.EndsWith("ksql_processing_log", StringComparison.Ordinal);
+        name.StartsWith('_')
+        || DefaultWorkerTopics.Contains(name)
+        || name.EndsWith("ksql_processing_log", StringComparison.Ordinal);
 
     /// <summary>
-    /// Workers do not tell the names of their topics. They are taken to be three compacted ones whose names differ only in the word for their job,
-    /// such as <c>docker-connect-configs</c>, <c>docker-connect-offsets</c> and <c>docker-connect-status</c>.
+    /// Workers do not tell the names of their topics. They are taken to be three compacted ones whose names differ only
+    /// in the word for their job, such as <c>docker-connect-configs</c>, <c>docker-connect-offsets</c> and
+    /// <c>docker-connect-status</c>.
     /// </summary>
-    private async Task<HashSet<string>> FindWorkerTopicsAsync(IEnumerable<string> topics, CancellationToken cancellation)
+    private async Task<HashSet<string>> FindWorkerTopicsAsync(
+        IEnumerable<string> topics, CancellationToken cancellation)
     {
-        var families = topics.Select(name => (Name: name, Word: JobInName().Match(name))).Where(entry => entry.Word.Success)
+        var families = topics.Select(name => (Name: name, Word: JobInName().Match(name)))
+            .Where(entry => entry.Word.Success)
             .GroupBy(entry => entry.Name.Remove(entry.Word.Index, entry.Word.Length))
-            .Where(family => family.DistinctBy(entry => entry.Word.Groups["job"].Value).Count() == DefaultWorkerTopics.Length)
+            .Where(
+                family =>
+                    family.DistinctBy(entry => entry.Word.Groups["job"].Value).Count() == DefaultWorkerTopics.Length)
             .Select(family => family.Select(entry => entry.Name).ToList())
             .ToList();
         var settings = await ReadSettingsAsync([.. families.SelectMany(family => family)], cancellation);
         return
         [
-            .. families.Where(family => family.TrueForAll(name => settings[name].GetValueOrDefault("cleanup.policy")?.Value == "compact"))
+            .. families.Where(
+                family =>
+                    family.TrueForAll(name => settings[name].GetValueOrDefault("cleanup.policy")?.Value == "compact"))
                 .SelectMany(family => family)
         ];
     }
@@ -206,14 +234,18 @@ internal sealed partial class TopicResources(ResourceServers servers)
     private static partial Regex JobInName();
 
     /// <summary>All settings by topic, with the note, which brokers report only when it is asked for by name.</summary>
-    private async Task<Dictionary<string, Dictionary<string, ConfigEntry>>> ReadSettingsAsync(List<string> topics, CancellationToken cancellation)
+    private async Task<Dictionary<string, Dictionary<string, ConfigEntry>>> ReadSettingsAsync(
+        List<string> topics, CancellationToken cancellation)
     {
-        var described = await servers.Admin.DescribeConfigsAsync(topics.Select(ConfigResource.Topic), cancellation: cancellation);
+        var described =
+            await servers.Admin.DescribeConfigsAsync(topics.Select(ConfigResource.Topic), cancellation: cancellation);
         described.ThrowIfFailed();
         var settings = described.Values.ToDictionary(topic => topic.Key.Name, topic => topic.Value.ToDictionary());
-        foreach (var (topic, note) in (await servers.Admin.ReadNotesAsync(topics, cancellation)).Where(pair => pair.Value.Length > 0))
+        foreach (var (topic, note) in (await servers.Admin.ReadNotesAsync(topics, cancellation))
+            .Where(pair => pair.Value.Length > 0))
         {
-            settings[topic][TopicNotes.Setting] = new(TopicNotes.Setting, note, ConfigSource.Topic, ConfigType.String, false, false, [], null);
+            settings[topic][TopicNotes.Setting] = new(
+                TopicNotes.Setting, note, ConfigSource.Topic, ConfigType.String, false, false, [], null);
         }
 
         return settings;

@@ -11,9 +11,13 @@ public sealed class Secrets
     private readonly Redactor _redactor = new(Hidden);
 
     /// <inheritdoc cref="Redactor.IsSecret"/>
-    public static bool IsSecret(string name, string value, bool isDeclared = false) => Redactor.IsSecret(name, value, isDeclared);
+    public static bool IsSecret(string name, string value, bool isDeclared = false) =>
+        Redactor.IsSecret(name, value, isDeclared);
 
-    /// <summary>The secrets among the parameters of a schema's rules, or among the properties of its metadata, which rules fall back on.</summary>
+    /// <summary>
+    /// The secrets among the parameters of a schema's rules, or among the properties of its metadata, which rules fall
+    /// back on.
+    /// </summary>
     /// <param name="json">The rule set or the metadata; null for none.</param>
     public static IEnumerable<string> InSchemaPart(string? json)
     {
@@ -27,7 +31,9 @@ public sealed class Secrets
         var ruleParameters = rules.Select(rule => (rule as JsonObject)?["params"]);
         return ruleParameters.Append(part["properties"])
             .SelectMany(settings => settings as JsonObject ?? [])
-            .Where(pair => pair.Value is not null && IsSecret(pair.Key, pair.Value.ToString(), declared.Contains(pair.Key)))
+            .Where(
+                pair => pair.Value is not null
+                    && IsSecret(pair.Key, pair.Value.ToString(), declared.Contains(pair.Key)))
             .Select(pair => pair.Value!.ToString());
     }
 

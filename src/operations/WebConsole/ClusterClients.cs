@@ -5,16 +5,24 @@ using Milena.Security;
 
 namespace Milena.WebConsole;
 
-/// <summary>The client and service addresses that pages use. The console does everything through these, so any program can do the same.</summary>
+/// <summary>
+/// The client and service addresses that pages use. The console does everything through these, so any program can do
+/// the same.
+/// </summary>
 /// <param name="Client">For topics, records and groups.</param>
-/// <param name="Registry">The schema registry's address; null if it is not served. The same applies to the other services.</param>
+/// <param name="Registry">
+/// The schema registry's address; null if it is not served. The same applies to the other services.
+/// </param>
 public sealed record ClusterClients(MilenaClient Client, Uri? Registry, Uri? Connect, Uri? Sql)
 {
-    /// <summary>The handler for requests to these services if they need a login; null for the default. The console disposes it.</summary>
+    /// <summary>
+    /// The handler for requests to these services if they need a login; null for the default. The console disposes it.
+    /// </summary>
     public HttpMessageHandler? Handler { get; init; }
 
     /// <summary>
-    /// The node's result, as <see cref="ClusterMonitor.GetHealthAsync"/> gives it; null has the console judge the cluster by itself.
+    /// The node's result, as <see cref="ClusterMonitor.GetHealthAsync"/> gives it; null has the console judge the
+    /// cluster by itself.
     /// </summary>
     public Func<TimeSpan, CancellationToken, Task<HealthReport>>? Judge { get; init; }
 
@@ -24,10 +32,18 @@ public sealed record ClusterClients(MilenaClient Client, Uri? Registry, Uri? Con
     /// <summary>The name of the user that has logged in; null where the console asks for no login.</summary>
     public string? User { get; init; }
 
-    /// <summary>The cluster's authorizer, and the requester that the client acts as; null to ask the brokers for authorized operations.</summary>
-    /// <remarks>The authorizer also knows rights on prefixes and on names that do not exist yet, which Kafka's protocol does not report.</remarks>
+    /// <summary>
+    /// The cluster's authorizer, and the requester that the client acts as; null to ask the brokers for authorized
+    /// operations.
+    /// </summary>
+    /// <remarks>
+    /// The authorizer also knows rights on prefixes and on names that do not exist yet, which Kafka's protocol does not
+    /// report.
+    /// </remarks>
     public (IAuthorizer Authorizer, Requester Requester)? Rules { get; init; }
 
-    /// <summary>Whether the console offers and sends no changes. The client must then use a <see cref="ReadOnlyTransport"/>.</summary>
+    /// <summary>
+    /// Whether the console offers and sends no changes. The client must then use a <see cref="ReadOnlyTransport"/>.
+    /// </summary>
     public bool IsReadOnly { get; init; }
 }

@@ -28,7 +28,10 @@ public sealed class ConsoleServer : IAsyncDisposable
     /// <summary>Binds the address. Until <see cref="Open"/> is called, pages say that the node is starting.</summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<ConsoleServer> BindAsync(
-        IPEndPoint listen, ILoggerFactory? logs = null, HttpSecurity? security = null, IReadOnlyList<OtherCluster>? others = null,
+        IPEndPoint listen,
+        ILoggerFactory? logs = null,
+        HttpSecurity? security = null,
+        IReadOnlyList<OtherCluster>? others = null,
         SsoOptions? sso = null)
     {
         var server = new ConsoleServer(others ?? []);
@@ -50,7 +53,9 @@ public sealed class ConsoleServer : IAsyncDisposable
     public void Open(ClusterClients clients) => _cluster.Open(clients);
 
     /// <summary>Starts showing the cluster to authenticated users, each with their own rights. Call it once.</summary>
-    /// <param name="connect">Creates the client and service addresses for a user. The console disposes the client.</param>
+    /// <param name="connect">
+    /// Creates the client and service addresses for a user. The console disposes the client.
+    /// </param>
     public void Open(Func<Requester, ClusterClients> connect) => _cluster.Open(connect);
 
     public async ValueTask DisposeAsync()

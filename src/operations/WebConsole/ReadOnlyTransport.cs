@@ -6,23 +6,33 @@ using Milena.Wire;
 
 namespace Milena.WebConsole;
 
-/// <summary>The transport of a read-only console. It sends only requests that are known to change nothing, whatever a page offers.</summary>
+/// <summary>
+/// The transport of a read-only console. It sends only requests that are known to change nothing, whatever a page
+/// offers.
+/// </summary>
 public sealed class ReadOnlyTransport(ITransport inner) : ITransport
 {
     public bool RespondsInOrder => inner.RespondsInOrder;
 
-    public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
+    public async Task<IBrokerConnection> ConnectAsync(
+        string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation) =>
         new Connection(await inner.ConnectAsync(host, port, clientId, timeout, cancellation));
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 
     private static bool IsReadOnlyApi(ApiKey key) => key is
-        ApiKey.ApiVersions or ApiKey.Metadata or ApiKey.Fetch or ApiKey.ListOffsets or ApiKey.OffsetForLeaderEpoch or ApiKey.FindCoordinator
-        or ApiKey.OffsetFetch or ApiKey.ListGroups or ApiKey.DescribeGroups or ApiKey.ConsumerGroupDescribe or ApiKey.ShareGroupDescribe
-        or ApiKey.StreamsGroupDescribe or ApiKey.DescribeShareGroupOffsets or ApiKey.DescribeCluster or ApiKey.DescribeTopicPartitions
-        or ApiKey.DescribeConfigs or ApiKey.ListConfigResources or ApiKey.DescribeLogDirs or ApiKey.DescribeQuorum or ApiKey.DescribeAcls
-        or ApiKey.DescribeClientQuotas or ApiKey.DescribeUserScramCredentials or ApiKey.DescribeProducers or ApiKey.DescribeTransactions
-        or ApiKey.ListTransactions or ApiKey.ListPartitionReassignments or ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry
+        ApiKey.ApiVersions or ApiKey.Metadata or ApiKey.Fetch or ApiKey.ListOffsets or ApiKey.OffsetForLeaderEpoch
+            or ApiKey.FindCoordinator
+        or ApiKey.OffsetFetch or ApiKey.ListGroups or ApiKey.DescribeGroups or ApiKey.ConsumerGroupDescribe
+        or ApiKey.ShareGroupDescribe
+        or ApiKey.StreamsGroupDescribe or ApiKey.DescribeShareGroupOffsets or ApiKey.DescribeCluster
+        or ApiKey.DescribeTopicPartitions
+        or ApiKey.DescribeConfigs or ApiKey.ListConfigResources or ApiKey.DescribeLogDirs or ApiKey.DescribeQuorum
+        or ApiKey.DescribeAcls
+        or ApiKey.DescribeClientQuotas or ApiKey.DescribeUserScramCredentials or ApiKey.DescribeProducers
+        or ApiKey.DescribeTransactions
+        or ApiKey.ListTransactions or ApiKey.ListPartitionReassignments or ApiKey.GetTelemetrySubscriptions
+        or ApiKey.PushTelemetry
         or ApiKey.DescribeMirrors or ApiKey.ReadKey;
 
     private static ClientException CreateRejection() => new(ErrorCode.PolicyViolation, CommonTexts.ReadOnlyText);
@@ -33,7 +43,8 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
 
         public short VersionOf(ApiKey key) => inner.VersionOf(key);
 
-        public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        public Task<Answer<T>> AskAsync<T>(
+            ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
             if (!IsReadOnlyApi(key))
@@ -44,7 +55,8 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
             return inner.AskAsync<T>(key, request, timeout, cancellation);
         }
 
-        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.FromException(CreateRejection());
+        public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
+            Task.FromException(CreateRejection());
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();
     }

@@ -9,7 +9,8 @@ namespace Milena.WebConsole;
 /// <param name="ClientSecret">Null for a public client.</param>
 /// <param name="Scopes">With spaces in between; null for the usual ones that the provider supports.</param>
 /// <param name="RenewalInterval">The longest time between two renewals of a session that is in use.</param>
-public sealed record SsoSettings(Uri Url, string Issuer, string ClientId, string? ClientSecret, string? Scopes, TimeSpan RenewalInterval)
+public sealed record SsoSettings(
+    Uri Url, string Issuer, string ClientId, string? ClientSecret, string? Scopes, TimeSpan RenewalInterval)
 {
     public const int DefaultMaxSessionMs = 43_200_000;
 
@@ -25,4 +26,8 @@ public sealed record SsoSettings(Uri Url, string Issuer, string ClientId, string
 /// <param name="CallerOf">Gives a user the node's authorizer.</param>
 /// <param name="ReportFailure">Logs and audits a failed login, from the client's address and the reason.</param>
 public sealed record SsoOptions(
-    SsoSettings Settings, TokenRules Claims, Func<Requester, HttpCaller> CallerOf, Action<string, string> ReportFailure, TimeProvider Time);
+    SsoSettings Settings,
+    TokenRules Claims,
+    Func<Requester, HttpCaller> CallerOf,
+    Action<string, string> ReportFailure,
+    TimeProvider Time);

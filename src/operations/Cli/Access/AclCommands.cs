@@ -39,7 +39,8 @@ internal static class AclCommands
                 new(session.Output.TextOrJson("permission", json: "rule"), rule => RuleText.WordOf(rule.Permission)),
                 new("operation", rule => AccessGrant.WordOf(rule.Operation)),
                 new("resource", rule => RuleText.WordOf(rule.ResourceType)),
-                new("name", rule => rule.Pattern == AclPattern.Prefixed ? $"{rule.ResourceName}..." : rule.ResourceName),
+                new("name", rule =>
+                    rule.Pattern == AclPattern.Prefixed ? $"{rule.ResourceName}..." : rule.ResourceName),
                 new("host", rule => rule.Host));
         }, "With the name of a resource, all ACLs are listed that are in force for it: also those for prefixes, and for all.")
         { resources.All, user };
@@ -48,8 +49,15 @@ internal static class AclCommands
     private static ClusterCommand CreateAddCommand(string name, string summary, AclPermission permission, string? notes)
     {
         var resources = new ResourceOptions();
-        var user = new Argument<string>("USER") { Description = "the authenticated name; Group:NAME for a group of users; * for everybody" };
-        var operations = new Argument<string[]>("OPERATION") { Arity = ArgumentArity.OneOrMore, Description = "such as read, write, describe, all" };
+        var user = new Argument<string>("USER")
+        {
+            Description = "the authenticated name; Group:NAME for a group of users; * for everybody",
+        };
+        var operations = new Argument<string[]>("OPERATION")
+        {
+            Arity = ArgumentArity.OneOrMore,
+            Description = "such as read, write, describe, all",
+        };
         operations.CompletionSources.Add([.. AccessGrant.Words]);
         var prefix = new Option<bool>(Prefixed, "--prefix") { Description = "the names are beginnings of names" };
         var host = new Option<string?>("--host") { HelpName = "ADDRESS", Description = "only from this address" };
@@ -85,11 +93,23 @@ internal static class AclCommands
         var resources = new ResourceOptions();
         var user = CreateUserOption();
         var yes = Options.Yes();
-        var only = new Option<string?>("--only") { HelpName = "allow|deny", Description = "only ACLs that allow, or that deny" };
+        var only = new Option<string?>("--only")
+        {
+            HelpName = "allow|deny",
+            Description = "only ACLs that allow, or that deny",
+        };
         only.OneOf("allow", "deny");
-        var operation = new Option<string?>("--operation") { HelpName = "OPERATION", Description = "only ACLs for this operation, such as read" };
+        var operation = new Option<string?>("--operation")
+        {
+            HelpName = "OPERATION",
+            Description = "only ACLs for this operation, such as read",
+        };
         operation.OneOf([.. AccessGrant.Operations.Select(AccessGrant.WordOf)]);
-        var host = new Option<string?>("--host") { HelpName = "ADDRESS", Description = "only ACLs for this address; * for those for any" };
+        var host = new Option<string?>("--host")
+        {
+            HelpName = "ADDRESS",
+            Description = "only ACLs for this address; * for those for any",
+        };
         var prefixed = new Option<bool>(Prefixed, "--prefix") { Description = "only ACLs for beginnings of names" };
         var literal = new Option<bool>("--literal") { Description = "only ACLs for whole names" };
         return new ClusterCommand("delete", "delete ACLs", async session =>
@@ -99,12 +119,25 @@ internal static class AclCommands
                 throw new CommandException("Name a user with --user, or a resource, such as --topic orders.");
             }
 
-            var permission = session.Get(only) switch { "allow" => AclPermission.Allow, "deny" => AclPermission.Deny, _ => AclPermission.Any };
+            var permission = session.Get(only) switch
+            {
+                "allow" => AclPermission.Allow,
+                "deny" => AclPermission.Deny,
+                _ => AclPermission.Any,
+            };
             var pattern = ChoosePattern(session.Get(prefixed), session.Get(literal));
-            var selectedOperation = AccessGrant.Operations.FirstOrDefault(aclOperation => AccessGrant.WordOf(aclOperation) == session.Get(operation),
+            var selectedOperation = AccessGrant.Operations.FirstOrDefault(
+                aclOperation => AccessGrant.WordOf(aclOperation) == session.Get(operation),
                 AclOperation.Any);
             var filters = resources.CreateFilters(session, session.Get(user), pattern)
-                .Select(filter => filter with { Permission = permission, Pattern = pattern, Operation = selectedOperation, Host = session.Get(host) })
+                .Select(
+                    filter => filter with
+                    {
+                        Permission = permission,
+                        Pattern = pattern,
+                        Operation = selectedOperation,
+                        Host = session.Get(host),
+                    })
                 .ToList();
             var count = (await session.Admin.ListRulesAsync(filters).ConfigureAwait(false)).Count;
             if (count == 0)
@@ -117,7 +150,10 @@ internal static class AclCommands
             var deleted = await session.Admin.DeleteAclsAsync(filters).ConfigureAwait(false);
             deleted.ThrowIfFailed();
             session.Output.WriteResult($"Deleted {ErrorText.Count(count, "ACL")}.", ("deleted", count));
-        }, "The ACLs of a user, those with a name, or those with both.") { resources.All, user, only, operation, host, prefixed, literal, yes };
+        }, "The ACLs of a user, those with a name, or those with both.")
+        {
+            resources.All, user, only, operation, host, prefixed, literal, yes,
+        };
     }
 
     private static AclPattern ChoosePattern(bool wantsPrefixed, bool wantsLiteral)
@@ -132,12 +168,21 @@ internal static class AclCommands
 
     private static ClusterCommand CreateWhyCommand()
     {
-        var user = new Argument<string>("USER") { Description = "the authenticated name; ANONYMOUS for a client without authentication" };
+        var user = new Argument<string>("USER")
+        {
+            Description = "the authenticated name; ANONYMOUS for a client without authentication",
+        };
         var action = new Argument<string>("ACTION") { Description = "consume or produce; also read or write" };
         action.OneOf(AccessGrant.Consume, AccessGrant.Produce, "read", "write");
-        var topic = new Option<string?>("--topic") { HelpName = "TOPIC", Description = "required" }.Completing(ClusterNames.Topics);
-        var group = new Option<string?>("--group") { HelpName = "GROUP", Description = "the consumer's group" }.Completing(ClusterNames.Groups);
-        var transaction = new Option<string?>("--transactional-id") { HelpName = "ID", Description = "the producer's transactional id" };
+        var topic = new Option<string?>("--topic") { HelpName = "TOPIC", Description = "required" }
+            .Completing(ClusterNames.Topics);
+        var group = new Option<string?>("--group") { HelpName = "GROUP", Description = "the consumer's group" }
+            .Completing(ClusterNames.Groups);
+        var transaction = new Option<string?>("--transactional-id")
+        {
+            HelpName = "ID",
+            Description = "the producer's transactional id",
+        };
         var host = new Option<string?>("--host") { HelpName = "ADDRESS", Description = "the client's IP address" };
         var memberOf = new Option<string[]>("--member-of")
         {
@@ -185,5 +230,6 @@ internal static class AclCommands
 
     private static string RemoveGroupPrefix(string name) => name.Split(':', 2) is ["Group", var group] ? group : name;
 
-    private static Option<string?> CreateUserOption() => new("--user") { HelpName = "USER", Description = "only ACLs for this user" };
+    private static Option<string?> CreateUserOption() =>
+        new("--user") { HelpName = "USER", Description = "only ACLs for this user" };
 }

@@ -57,13 +57,16 @@ internal static class QuotaCommands
         return new ClusterCommand("reset", "take quotas back", async session =>
         {
             await session.Admin.AlterQuotasAsync(
-                GetRequiredEntity(entity, session), session.Get(quotas).Distinct().ToDictionary(quota => quota, _ => (double?)null)).ConfigureAwait(false);
-            session.Output.WriteResult($"Reset {string.Join(", ", session.Get(quotas))}.", ("changed", session.Get(quotas)));
+                GetRequiredEntity(entity, session),
+                session.Get(quotas).Distinct().ToDictionary(quota => quota, _ => (double?)null)).ConfigureAwait(false);
+            session.Output.WriteResult(
+                $"Reset {string.Join(", ", session.Get(quotas))}.", ("changed", session.Get(quotas)));
         }) { entity.All, quotas };
     }
 
     private static QuotaEntity GetRequiredEntity(EntityOptions entity, Session session) =>
-        entity.ReadEntity(session) ?? throw new CommandException("Say whose quota it is: --user, --client-id, both, or --ip.");
+        entity.ReadEntity(session)
+        ?? throw new CommandException("Say whose quota it is: --user, --client-id, both, or --ip.");
 
     private static double ParseQuotaValue(string quota, string text)
     {
@@ -92,6 +95,10 @@ internal static class QuotaCommands
         }
 
         private static Option<string?> CreateEntityOption(string name, string helpName, string pluralNoun) =>
-            new(name) { HelpName = helpName, Description = $"'{AccessAdministration.Default}': all {pluralNoun} without a quota of their own" };
+            new(name)
+            {
+                HelpName = helpName,
+                Description = $"'{AccessAdministration.Default}': all {pluralNoun} without a quota of their own",
+            };
     }
 }

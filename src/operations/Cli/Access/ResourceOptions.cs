@@ -7,8 +7,10 @@ namespace Milena.Cli.Access;
 /// <summary>The options by which commands name what rules are for.</summary>
 internal sealed class ResourceOptions
 {
-    private readonly Option<string[]> _topics = CreateResourceOption("--topic", "TOPIC").Completing(ClusterNames.Topics);
-    private readonly Option<string[]> _groups = CreateResourceOption("--group", "GROUP").Completing(ClusterNames.Groups);
+    private readonly Option<string[]> _topics = CreateResourceOption("--topic", "TOPIC")
+        .Completing(ClusterNames.Topics);
+    private readonly Option<string[]> _groups = CreateResourceOption("--group", "GROUP")
+        .Completing(ClusterNames.Groups);
     private readonly Option<string[]> _transactions = CreateResourceOption("--transactional-id", "ID");
     private readonly Option<bool> _cluster = new("--cluster") { Description = "the cluster as a whole" };
 
@@ -32,7 +34,8 @@ internal sealed class ResourceOptions
             return [new AclFilter(Principal: principal)];
         }
 
-        return scope.Resources.Select(resource => new AclFilter(resource.Type, resource.Name, principal, Pattern: pattern));
+        return scope.Resources.Select(
+            resource => new AclFilter(resource.Type, resource.Name, principal, Pattern: pattern));
     }
 
     private static Option<string[]> CreateResourceOption(string name, string helpName) =>
@@ -60,10 +63,15 @@ internal static class AccessWords
         }
     }
 
-    /// <summary>What a command says of an empty list, which does not prove that the cluster has nothing to list.</summary>
+    /// <summary>
+    /// What a command says of an empty list, which does not prove that the cluster has nothing to list.
+    /// </summary>
     /// <param name="otherwise">The sentence for a client that is shown everything.</param>
-    /// <param name="count">How many resources the brokers have listed. They are asked nothing more if there are some.</param>
-    public static async Task<string> DescribeEmptyAsync(this Session session, AclResourceType type, int count, string otherwise)
+    /// <param name="count">
+    /// How many resources the brokers have listed. They are asked nothing more if there are some.
+    /// </param>
+    public static async Task<string> DescribeEmptyAsync(
+        this Session session, AclResourceType type, int count, string otherwise)
     {
         if (count != 0 || session.Output.IsJson)
         {
@@ -74,5 +82,6 @@ internal static class AccessWords
         return mayHideResources ? DescribeHiddenResources(RuleText.WordOf(type)) : otherwise;
     }
 
-    public static string DescribeHiddenResources(string what) => $"You may see no {what}. The cluster may have some that your permissions do not cover.";
+    public static string DescribeHiddenResources(string what) =>
+        $"You may see no {what}. The cluster may have some that your permissions do not cover.";
 }

@@ -19,12 +19,20 @@ internal static class RoleCommands
               milena role grant alice ResourceOwner --topic eu- --prefixed
               milena role grant Group:ops Operator
             """),
-        CreateChangeCommand("revoke", "take a role back", RevokeRoleAsync, "Deletes the role's ACLs, except those that another role of the same user needs."),
+        CreateChangeCommand(
+            "revoke",
+            "take a role back",
+            RevokeRoleAsync,
+            "Deletes the role's ACLs, except those that another role of the same user needs."),
     };
 
     private static ClusterCommand CreateListCommand()
     {
-        var user = new Option<string?>("--user") { HelpName = "USER", Description = "only the roles of this user, or of Group:NAME" };
+        var user = new Option<string?>("--user")
+        {
+            HelpName = "USER",
+            Description = "only the roles of this user, or of Group:NAME",
+        };
         return new ClusterCommand("list", "list the roles that users and groups have", async session =>
         {
             var principal = session.Get(user) is { } name ? AccessGrant.PrincipalOf(name) : null;
@@ -55,10 +63,14 @@ internal static class RoleCommands
     private static string FormatOperations(Role role, AclResourceType type) =>
         string.Join(',', (role.Rights.GetValueOrDefault(type) ?? []).Select(AccessGrant.WordOf));
 
-    private static ClusterCommand CreateChangeCommand(string name, string summary, Func<Session, Role, IReadOnlyList<AclRule>, Task> change, string notes)
+    private static ClusterCommand CreateChangeCommand(
+        string name, string summary, Func<Session, Role, IReadOnlyList<AclRule>, Task> change, string notes)
     {
         var resources = new ResourceOptions();
-        var user = new Argument<string>("USER") { Description = "the authenticated name; Group:NAME for a group of users" };
+        var user = new Argument<string>("USER")
+        {
+            Description = "the authenticated name; Group:NAME for a group of users",
+        };
         var role = new Argument<string>("ROLE") { Description = "such as DeveloperRead" };
         role.CompletionSources.Add([.. Role.Predefined.Select(predefined => predefined.Name)]);
         var prefix = new Option<bool>(Prefixed, "--prefix") { Description = "the names are beginnings of names" };
@@ -95,12 +107,14 @@ internal static class RoleCommands
         var (rulesToDelete, overlappingRoles) = RoleBinding.Revoke(rules, currentRules);
         if (rulesToDelete.Count == 0 && overlappingRoles.Count == 0)
         {
-            throw new CommandException($"{principal} has no ACL of {role.Name} for that. Its roles are listed by: milena role list");
+            throw new CommandException(
+                $"{principal} has no ACL of {role.Name} for that. Its roles are listed by: milena role list");
         }
 
         if (rulesToDelete.Count == 0)
         {
-            throw new CommandException($"{principal} has these ACLs as {overlappingRoles[0].Role.Name}: revoke that role.");
+            throw new CommandException(
+                $"{principal} has these ACLs as {overlappingRoles[0].Role.Name}: revoke that role.");
         }
 
         foreach (var rule in rulesToDelete)
@@ -110,7 +124,8 @@ internal static class RoleCommands
 
         session.Output.WriteResult(
             $"Deleted {FormatAclCount(rulesToDelete.Count)} of {role.Name} for {principal}."
-                + string.Concat(overlappingRoles.Select(other => $" Those that {other.Role.Name} on {other.Resource} needs stay.")),
+                + string.Concat(
+                    overlappingRoles.Select(other => $" Those that {other.Role.Name} on {other.Resource} needs stay.")),
             ("principal", principal),
             ("role", role.Name),
             ("deleted", rulesToDelete.Count));

@@ -10,15 +10,17 @@ internal static class UserCommands
 {
     public static Command Create() => new("user") { CreateListCommand(), CreateSetCommand(), CreateDeleteCommand() };
 
-    private static ClusterCommand CreateListCommand() => new("list", "list users and how they can authenticate", async session =>
-    {
-        var users = await session.Admin.DescribeScramUsersAsync().ConfigureAwait(false);
-        session.Output.WriteRows(
-            [.. users.OrderBy(user => user.Key, StringComparer.Ordinal)],
-            "There are no users. Try: milena user set NAME",
-            new("user", user => user.Key),
-            new("mechanisms", user => user.Value.Select(credential => AccessAdministration.NameOf(credential.Mechanism))));
-    });
+    private static ClusterCommand CreateListCommand() =>
+        new("list", "list users and how they can authenticate", async session =>
+        {
+            var users = await session.Admin.DescribeScramUsersAsync().ConfigureAwait(false);
+            session.Output.WriteRows(
+                [.. users.OrderBy(user => user.Key, StringComparer.Ordinal)],
+                "There are no users. Try: milena user set NAME",
+                new("user", user => user.Key),
+                new("mechanisms", user =>
+                    user.Value.Select(credential => AccessAdministration.NameOf(credential.Mechanism))));
+        });
 
     private static ClusterCommand CreateSetCommand()
     {
@@ -37,7 +39,8 @@ internal static class UserCommands
                 throw new CommandException("The password is empty. Nothing was changed.");
             }
 
-            await session.Admin.SetPasswordAsync(session.Get(name), password, ParseMechanisms(session.Get(mechanism))).ConfigureAwait(false);
+            await session.Admin.SetPasswordAsync(session.Get(name), password, ParseMechanisms(session.Get(mechanism)))
+                .ConfigureAwait(false);
             session.Output.WriteResult($"The user {session.Get(name)} can authenticate.", ("user", session.Get(name)));
         }, "The password is hashed here, and never sent.") { name, file, mechanism };
     }
@@ -50,14 +53,16 @@ internal static class UserCommands
         {
             var user = session.Get(name);
             var warnings = await session.Admin.WarnOfDeletingAsync(user).ConfigureAwait(false)
-                ?? throw new CommandException($"There is no user '{user}'. 'milena user list' shows them.", ExitCodes.Failure);
+                ?? throw new CommandException(
+                    $"There is no user '{user}'. 'milena user list' shows them.", ExitCodes.Failure);
             if (session.Get(yes))
             {
                 // Without --yes, the warnings are part of the confirmation prompt.
                 session.Warn(warnings);
             }
 
-            session.Confirm(yes, string.Join(' ', [.. warnings, $"The user {user} will no longer be able to authenticate."]));
+            session.Confirm(
+                yes, string.Join(' ', [.. warnings, $"The user {user} will no longer be able to authenticate."]));
             await session.Admin.DeleteUserAsync(user).ConfigureAwait(false);
             session.Output.WriteResult(
                 $"Deleted the user {user}. Its open connections last until they end, or have to reauthenticate (connections.max.reauth.ms).",
@@ -67,7 +72,11 @@ internal static class UserCommands
 
     private static Option<string?> CreateMechanismOption()
     {
-        var mechanism = new Option<string?>("--mechanism") { HelpName = "NAME", Description = "SCRAM-SHA-256 or SCRAM-SHA-512  (default: both)" };
+        var mechanism = new Option<string?>("--mechanism")
+        {
+            HelpName = "NAME",
+            Description = "SCRAM-SHA-256 or SCRAM-SHA-512  (default: both)",
+        };
         mechanism.UsuallyOneOf([.. AccessAdministration.Mechanisms.Select(AccessAdministration.NameOf)]);
         return mechanism;
     }

@@ -10,15 +10,19 @@ internal static class BackupCommands
 {
     public static Command CreateBackup()
     {
-        var target = new BackupLocation("TARGET", "where the backup is, or is to be; a later run adds what is new since");
+        var target =
+            new BackupLocation("TARGET", "where the backup is, or is to be; a later run adds what is new since");
         var topics = CreateTopicPatternOption();
         var command = new ClusterCommand(
-            "backup", "copy topics, groups, ACLs and quotas into a folder or an object store", session => TranslateErrorsAsync(async () =>
+            "backup",
+            "copy topics, groups, ACLs and quotas into a folder or an object store",
+            session => TranslateErrorsAsync(async () =>
         {
             using var store = target.Open(session);
             using var progress = new LateProgress(session, "Copying");
             var result = await new ClusterBackup(session.Client, store)
-                .RunAsync(TopicCommands.CreateNameMatcher(session.Get(topics)), progress.Report, session.Stopped).ConfigureAwait(false);
+                .RunAsync(TopicCommands.CreateNameMatcher(session.Get(topics)), progress.Report, session.Stopped)
+                .ConfigureAwait(false);
             progress.Dispose();
             var totalBytes = result.Manifest.Topics
                 .SelectMany(topic => topic.Partitions)
@@ -47,39 +51,46 @@ internal static class BackupCommands
         var source = new BackupLocation("SOURCE", "where 'milena backup' has written");
         var topics = CreateTopicPatternOption();
         var settings = Options.Set("a setting of all topics that are created, in place of the one in the backup");
-        var append = new Option<bool>("--append") { Description = "also into topics that have records already, behind these" };
+        var append = new Option<bool>("--append")
+        {
+            Description = "also into topics that have records already, behind these",
+        };
         var includeDeleted = new Option<bool>("--include-deleted")
         {
             Description = "in topics with a key index, also records that the cluster had deleted; their keys get earlier versions"
         };
         var dryRun = Options.DryRun();
-        var command = new ClusterCommand("restore", "write a backup into a cluster", session => TranslateErrorsAsync(async () =>
-        {
-            using var store = source.Open(session);
-            var options = new RestoreOptions(
-                TopicCommands.CreateNameMatcher(session.Get(topics)),
-                Options.ParseAssignments(session.Get(settings)!),
-                session.Get(append),
-                TopicsOnly: session.Has(topics),
-                CheckOnly: session.Get(dryRun))
+        var command = new ClusterCommand(
+            "restore", "write a backup into a cluster", session => TranslateErrorsAsync(async () =>
             {
-                IncludeDeleted = session.Get(includeDeleted),
-            };
-            using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
-            var result = await new ClusterRestore(session.Client, store).RunAsync(options, progress.Report, session.Stopped).ConfigureAwait(false);
-            progress.Dispose();
-            var content = $"{ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")}";
-            var summary = options.CheckOnly
-                ? $"The backup is complete: {content} can be restored."
-                : $"Restored {content}, and the offsets of {ErrorText.Count(result.Groups, "group")}.";
-            session.Output.WriteResult(
-                summary,
-                ("topics", result.Topics),
-                ("records", result.Records),
-                ("groups", result.Groups),
-                ("notes", result.Notes));
-            PrintNotes(session, result.Notes);
-        }),
+                using var store = source.Open(session);
+                var options = new RestoreOptions(
+                    TopicCommands.CreateNameMatcher(session.Get(topics)),
+                    Options.ParseAssignments(session.Get(settings)!),
+                    session.Get(append),
+                    TopicsOnly: session.Has(topics),
+                    CheckOnly: session.Get(dryRun))
+                {
+                    IncludeDeleted = session.Get(includeDeleted),
+                };
+                using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
+                var result = await new ClusterRestore(session.Client, store)
+                    .RunAsync(options, progress.Report, session.Stopped)
+                    .ConfigureAwait(false);
+                progress.Dispose();
+                var content =
+                    $"{ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")}";
+                var summary = options.CheckOnly
+                    ? $"The backup is complete: {content} can be restored."
+                    : $"Restored {content}, and the offsets of {ErrorText.Count(result.Groups, "group")}.";
+                session.Output.WriteResult(
+                    summary,
+                    ("topics", result.Topics),
+                    ("records", result.Records),
+                    ("groups", result.Groups),
+                    ("notes", result.Notes));
+                PrintNotes(session, result.Notes);
+            }),
             "All files are checked before anything is changed. Records that are older than the retention.ms of their topic are deleted soon after: "
                 + "keep them with --set retention.ms=-1.") { topics, settings, append, includeDeleted, dryRun };
         source.AddTo(command);

@@ -21,10 +21,15 @@ internal sealed class BackupLocation(string name, string description)
         RegionName,
         "set the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE to the name of a profile");
 
-    private static readonly AzureSettingNames AzureNames = new("the address", AccountVariable, "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN");
-    private static readonly GcsSettingNames GcsNames = new("the address", $"set the variable {GoogleCredentialsVariable}");
+    private static readonly AzureSettingNames AzureNames =
+        new("the address", AccountVariable, "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN");
+    private static readonly GcsSettingNames GcsNames =
+        new("the address", $"set the variable {GoogleCredentialsVariable}");
 
-    private readonly Argument<string> _address = new(name) { Description = $"a folder, {BucketAddress.Examples}, {description}" };
+    private readonly Argument<string> _address = new(name)
+    {
+        Description = $"a folder, {BucketAddress.Examples}, {description}",
+    };
     private readonly Option<string?> _endpoint = new(EndpointName)
     {
         HelpName = "URL",
@@ -36,7 +41,10 @@ internal sealed class BackupLocation(string name, string description)
         Description = "of an s3 bucket  (default: the variable AWS_REGION, the profile's, or the one that the store names)"
     };
     private readonly Option<bool> _virtualHost =
-        new("--virtual-host") { Description = "name the bucket in the host of URLs, not in their path, for stores that want it" };
+        new("--virtual-host")
+        {
+            Description = "name the bucket in the host of URLs, not in their path, for stores that want it",
+        };
 
     public void AddTo(Command command)
     {
@@ -77,13 +85,16 @@ internal sealed class BackupLocation(string name, string description)
     private static bool IsFolder(string address)
     {
         var colon = address.IndexOf(':', StringComparison.Ordinal);
-        var isUrl = colon > 0 && address[..colon].All(char.IsAsciiLetterOrDigit) && address.AsSpan(colon).StartsWith("://", StringComparison.Ordinal);
+        var isUrl = colon > 0
+            && address[..colon].All(char.IsAsciiLetterOrDigit)
+            && address.AsSpan(colon).StartsWith("://", StringComparison.Ordinal);
         if (isUrl)
         {
             return false;
         }
 
-        // Do not treat "s3:/bucket" as a folder. A slash is easily forgotten, and the user would notice only when the backup is needed.
+        // Do not treat "s3:/bucket" as a folder. A slash is easily forgotten, and the user would notice only when the
+        // backup is needed.
         return !BucketAddress.HasScheme(address) || Directory.Exists(address);
     }
 
@@ -129,7 +140,9 @@ internal sealed class BackupLocation(string name, string description)
         }
     }
 
-    /// <summary>Without a URL, Google's library reads the variable itself, and takes more kinds of credentials from it.</summary>
+    /// <summary>
+    /// Without a URL, Google's library reads the variable itself, and takes more kinds of credentials from it.
+    /// </summary>
     private static GcsBucket OpenGcs(BucketAddress location, string? url) => new(
         new GcsSettings
         {
@@ -141,7 +154,8 @@ internal sealed class BackupLocation(string name, string description)
         },
         GcsNames);
 
-    private static string? ReadEnvironmentVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? ReadEnvironmentVariable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
     private static void ValidateEndpointUrl(string text)
     {
@@ -149,7 +163,8 @@ internal sealed class BackupLocation(string name, string description)
             && url is { Scheme: "http" or "https", UserInfo: "", Query: "" };
         if (!isValid)
         {
-            throw new CommandException($"{EndpointName} takes a URL without credentials, such as http://127.0.0.1:9000.");
+            throw new CommandException(
+                $"{EndpointName} takes a URL without credentials, such as http://127.0.0.1:9000.");
         }
     }
 

@@ -3,7 +3,9 @@ using System.Diagnostics;
 namespace Milena.Cli.Bench;
 
 /// <summary>Collects the latencies of records, in total and for the current report window. Thread-safe.</summary>
-/// <param name="records">The expected number of records. If there are very many, only every nth latency is kept for the percentiles.</param>
+/// <param name="records">
+/// The expected number of records. If there are very many, only every nth latency is kept for the percentiles.
+/// </param>
 internal sealed class Latencies(long records)
 {
     private const int MaxSamples = 1 << 20;

@@ -2,8 +2,8 @@ namespace Milena.Cli.Bench;
 
 /// <summary>Schedules records at even intervals from the start, however late earlier records were.</summary>
 /// <remarks>
-/// Latency is measured from the scheduled time. Measuring from the actual send would hide the delay of the records that a slow response held up
-/// ("coordinated omission").
+/// Latency is measured from the scheduled time. Measuring from the actual send would hide the delay of the records that
+/// a slow response held up ("coordinated omission").
 /// </remarks>
 /// <param name="rate">Records per second; null to make each record due immediately.</param>
 /// <param name="sleep">Sleeps for about the given time; it may return late.</param>

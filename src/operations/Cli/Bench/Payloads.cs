@@ -3,14 +3,20 @@ using System.Text;
 
 namespace Milena.Cli.Bench;
 
-/// <summary>Record values that compress like typical events: words from a small vocabulary between random numbers.</summary>
-/// <remarks>Seeded, so that every run and every broker gets the same bytes. lz4 compresses them to 0.6 of their size, zstd to 0.4.</remarks>
+/// <summary>
+/// Record values that compress like typical events: words from a small vocabulary between random numbers.
+/// </summary>
+/// <remarks>
+/// Seeded, so that every run and every broker gets the same bytes. lz4 compresses them to 0.6 of their size, zstd to
+/// 0.4.
+/// </remarks>
 public static class Payloads
 {
     /// <summary>The number of bytes at the start of a value that can carry a timestamp.</summary>
     public const int StampBytes = sizeof(long);
 
-    // Larger than any batch, so that no codec sees a value twice, but small enough not to push the broker's pages out of memory.
+    // Larger than any batch, so that no codec sees a value twice, but small enough not to push the broker's pages out
+    // of memory.
     private const int PoolBytes = 8 << 20;
     private const int MaxValues = 65_536;
     private const int MinValues = 4;
@@ -26,7 +32,11 @@ public static class Payloads
     {
         var random = new Random(seed);
         var values = new byte[Math.Clamp(PoolBytes / bytes, MinValues, MaxValues)][];
-        for (var i = 0; i < values.Length; i++) values[i] = GenerateValue(bytes, random);
+        for (var i = 0; i < values.Length; i++)
+        {
+            values[i] = GenerateValue(bytes, random);
+        }
+
         return values;
     }
 
@@ -40,7 +50,10 @@ public static class Payloads
         for (var position = 0; position < bytes;)
         {
             position += CopyWord(Words[random.Next(Words.Length)], value, position);
-            for (var digit = random.Next(4, 12); digit > 0 && position < bytes; digit--) value[position++] = (byte)('0' + random.Next(10));
+            for (var digit = random.Next(4, 12); digit > 0 && position < bytes; digit--)
+            {
+                value[position++] = (byte)('0' + random.Next(10));
+            }
         }
         return value;
     }

@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Cli.Bench;
 
-/// <summary>Sleeps with a precision of tens of microseconds if the system can. It does not spin, because the broker may need the processor.</summary>
+/// <summary>
+/// Sleeps with a precision of tens of microseconds if the system can. It does not spin, because the broker may need the
+/// processor.
+/// </summary>
 public static partial class PreciseSleep
 {
     public static void For(TimeSpan time)

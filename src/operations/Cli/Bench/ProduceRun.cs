@@ -5,7 +5,10 @@ namespace Milena.Cli.Bench;
 /// <summary>Sends records from a thread of its own, and notes how long each took until it was acknowledged.</summary>
 internal sealed class ProduceRun(Producer producer, string topic, byte[][] values, Latencies latencies)
 {
-    /// <summary>Enough records in flight to fill the batches of a fast cluster. With more, the run would measure this program's own queue.</summary>
+    /// <summary>
+    /// Enough records in flight to fill the batches of a fast cluster. With more, the run would measure this program's
+    /// own queue.
+    /// </summary>
     private const int MaxInFlight = 20_000;
 
     private readonly SemaphoreSlim _inFlightSlots = new(MaxInFlight);
@@ -15,7 +18,11 @@ internal sealed class ProduceRun(Producer producer, string topic, byte[][] value
     /// <exception cref="ClientException">A record was refused.</exception>
     public async Task RunAsync(long records, double? rate, CancellationToken stop)
     {
-        await Task.Factory.StartNew(() => SendRecords(records, rate, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+        await Task.Factory.StartNew(
+            () => SendRecords(records, rate, stop),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default)
             .ConfigureAwait(false);
 
         // Taking all slots waits for the records that are still in flight.

@@ -11,65 +11,86 @@ namespace Milena.Cli.Clusters;
 /// <summary><c>milena cluster</c>: brokers, health, features and the metadata quorum.</summary>
 internal static class WholeClusterCommands
 {
-    public static Command Create() => new("cluster") { CreateHealthCommand("health"), CreateBrokersCommand(), CreateForgetCommand(), CreateFeaturesCommand(), CreateUpgradeCommand(), CreateQuorumCommand() };
+    public static Command Create() =>
+        new("cluster")
+        {
+            CreateHealthCommand("health"),
+            CreateBrokersCommand(),
+            CreateForgetCommand(),
+            CreateFeaturesCommand(),
+            CreateUpgradeCommand(),
+            CreateQuorumCommand(),
+        };
 
-    /// <summary><c>milena status</c>, which is <c>milena cluster health</c> under the name that users try first.</summary>
+    /// <summary>
+    /// <c>milena status</c>, which is <c>milena cluster health</c> under the name that users try first.
+    /// </summary>
     public static Command CreateStatus() => CreateHealthCommand("status");
 
-    private static ClusterCommand CreateHealthCommand(string name) => new(name, "tell whether all brokers and partitions are healthy", async session =>
-    {
-        var cluster = await ScanClusterAsync(session).ConfigureAwait(false);
-        var health = cluster.Health;
-        if (health.Facts.Brokers.Any(broker => broker.AreDisksHidden))
+    private static ClusterCommand CreateHealthCommand(string name) =>
+        new(name, "tell whether all brokers and partitions are healthy", async session =>
         {
-            session.Warn(["Whether disks are full or damaged is unknown: that needs Describe and DescribeConfigs on the cluster."]);
-        }
+            var cluster = await ScanClusterAsync(session).ConfigureAwait(false);
+            var health = cluster.Health;
+            if (health.Facts.Brokers.Any(broker => broker.AreDisksHidden))
+            {
+                session.Warn(
+                [
+                    "Whether disks are full or damaged is unknown: that needs Describe and DescribeConfigs on the cluster.",
+                ]);
+            }
 
-        // Overdue schedules do not affect the exit code, because the brokers still work.
-        session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
-        session.Output.WriteDetails(
-            ("cluster", cluster.ClusterId),
-            ("healthy", health.IsHealthy),
-            ("brokers", cluster.Brokers.Count),
-            ("silent brokers", FindBrokersWith(SymptomKind.Silent)),
-            ("failed directories", FindDirectoriesWith(SymptomKind.FailedDirectory)),
-            ("partitions", cluster.Partitions),
-            ("without leader", FormatMetadataCount(cluster.WithoutLeader)),
-            ("lack replicas", FormatMetadataCount(cluster.UnderReplicated)),
-            ("damaged partitions", CountPartitionsWith(SymptomKind.Damaged)),
-            ("unknown partitions", CountPartitionsWith(SymptomKind.Unknown)),
-            ("full directories", FindDirectoriesWith(SymptomKind.DiskFull)),
-            ("brokers without quorum", FindBrokersWith(SymptomKind.NoQuorum)),
-            ("checked", health.Facts.At));
-        return health.IsHealthy ? ExitCodes.Success : ExitCodes.Failure;
+            // Overdue schedules do not affect the exit code, because the brokers still work.
+            session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
+            session.Output.WriteDetails(
+                ("cluster", cluster.ClusterId),
+                ("healthy", health.IsHealthy),
+                ("brokers", cluster.Brokers.Count),
+                ("silent brokers", FindBrokersWith(SymptomKind.Silent)),
+                ("failed directories", FindDirectoriesWith(SymptomKind.FailedDirectory)),
+                ("partitions", cluster.Partitions),
+                ("without leader", FormatMetadataCount(cluster.WithoutLeader)),
+                ("lack replicas", FormatMetadataCount(cluster.UnderReplicated)),
+                ("damaged partitions", CountPartitionsWith(SymptomKind.Damaged)),
+                ("unknown partitions", CountPartitionsWith(SymptomKind.Unknown)),
+                ("full directories", FindDirectoriesWith(SymptomKind.DiskFull)),
+                ("brokers without quorum", FindBrokersWith(SymptomKind.NoQuorum)),
+                ("checked", health.Facts.At));
+            return health.IsHealthy ? ExitCodes.Success : ExitCodes.Failure;
 
-        // A number stays a number in JSON.
-        object FormatMetadataCount(int count) => health.Facts.IsMetadataConfirmed || session.Output.IsJson ? count : HealthText.Unknown;
+            // A number stays a number in JSON.
+            object FormatMetadataCount(int count) =>
+                health.Facts.IsMetadataConfirmed || session.Output.IsJson ? count : HealthText.Unknown;
 
-        IEnumerable<int?> FindBrokersWith(SymptomKind kind) => health.SymptomsOf(kind).Select(symptom => symptom.Broker);
+            IEnumerable<int?> FindBrokersWith(SymptomKind kind) =>
+                health.SymptomsOf(kind).Select(symptom => symptom.Broker);
 
-        IEnumerable<string> FindDirectoriesWith(SymptomKind kind) =>
-            health.SymptomsOf(kind).Where(symptom => symptom.Directory is not null).Select(symptom => $"{symptom.Broker}:{symptom.Directory}");
+            IEnumerable<string> FindDirectoriesWith(SymptomKind kind) =>
+                health.SymptomsOf(kind)
+                    .Where(symptom => symptom.Directory is not null)
+                    .Select(symptom => $"{symptom.Broker}:{symptom.Directory}");
 
-        int CountPartitionsWith(SymptomKind kind) => new HealthState(health.SymptomsOf(kind)).Symptoms.Sum(symptom => symptom.Partitions);
-    }, "Ends with 1 if they are not, or if that cannot be confirmed. 'milena topic list --unhealthy' names the topics. "
-        + "'milena doctor' says what to do, and also checks connectors and queries.");
+            int CountPartitionsWith(SymptomKind kind) =>
+                new HealthState(health.SymptomsOf(kind)).Symptoms.Sum(symptom => symptom.Partitions);
+        }, "Ends with 1 if they are not, or if that cannot be confirmed. 'milena topic list --unhealthy' names the topics. "
+            + "'milena doctor' says what to do, and also checks connectors and queries.");
 
-    private static ClusterCommand CreateBrokersCommand() => new("brokers", "list brokers with what they hold", async session =>
-    {
-        var cluster = await ScanClusterAsync(session).ConfigureAwait(false);
-        session.Output.WriteRows(
-            cluster.Brokers,
-            "There are no brokers.",
-            new("broker", broker => broker.Id),
-            new("address", broker => $"{broker.Host}:{broker.Port}"),
-            new("rack", broker => broker.Rack),
-            new("state", broker => HealthText.OfBroker(broker.Health)),
-            new("leads", broker => broker.Leads),
-            new("replicas", broker => broker.Replicas),
-            new("in sync", broker => broker.InSync),
-            new("size", broker => broker.Bytes is { } bytes ? new ByteCount(bytes) : null));
-    });
+    private static ClusterCommand CreateBrokersCommand() =>
+        new("brokers", "list brokers with what they hold", async session =>
+        {
+            var cluster = await ScanClusterAsync(session).ConfigureAwait(false);
+            session.Output.WriteRows(
+                cluster.Brokers,
+                "There are no brokers.",
+                new("broker", broker => broker.Id),
+                new("address", broker => $"{broker.Host}:{broker.Port}"),
+                new("rack", broker => broker.Rack),
+                new("state", broker => HealthText.OfBroker(broker.Health)),
+                new("leads", broker => broker.Leads),
+                new("replicas", broker => broker.Replicas),
+                new("in sync", broker => broker.InSync),
+                new("size", broker => broker.Bytes is { } bytes ? new ByteCount(bytes) : null));
+        });
 
     private static ClusterCommand CreateForgetCommand()
     {
@@ -80,32 +101,39 @@ internal static class WholeClusterCommands
             var cluster = await session.Admin.DescribeClusterAsync().ConfigureAwait(false);
             if (cluster.Brokers.Any(description => description.Id == session.Get(broker)))
             {
-                // Refuse a running broker: it would continue outside the cluster, and its partitions would lose their leader.
-                throw new CommandException($"Broker {session.Get(broker)} is running. Stop it first.", ExitCodes.Failure);
+                // Refuse a running broker: it would continue outside the cluster, and its partitions would lose their
+                // leader.
+                throw new CommandException(
+                    $"Broker {session.Get(broker)} is running. Stop it first.", ExitCodes.Failure);
             }
 
             session.Confirm(yes, $"This has the cluster forget broker {session.Get(broker)}.");
             await session.Admin.UnregisterBrokerAsync(session.Get(broker)).ConfigureAwait(false);
-            session.Output.WriteResult($"The cluster has forgotten broker {session.Get(broker)}.", ("broker", session.Get(broker)));
+            session.Output.WriteResult(
+                $"The cluster has forgotten broker {session.Get(broker)}.", ("broker", session.Get(broker)));
         }) { broker, yes };
     }
 
-    private static ClusterCommand CreateFeaturesCommand() => new("features", "show the levels of features that the cluster has agreed on", async session =>
-    {
-        var features = await session.Admin.DescribeFeaturesAsync().ConfigureAwait(false);
-        session.Output.WriteRows(
-            features.Supported.OrderBy(feature => feature.Key, StringComparer.Ordinal).ToList(),
-            "The cluster has no features.",
-            new("feature", feature => feature.Key),
-            new("level", feature => features.Finalized.TryGetValue(feature.Key, out var level) ? level.Highest : 0),
-            new("lowest", feature => feature.Value.Lowest),
-            new("highest", feature => feature.Value.Highest));
-    }, "The lowest and highest are those that the program of the broker knows.");
+    private static ClusterCommand CreateFeaturesCommand() =>
+        new("features", "show the levels of features that the cluster has agreed on", async session =>
+        {
+            var features = await session.Admin.DescribeFeaturesAsync().ConfigureAwait(false);
+            session.Output.WriteRows(
+                features.Supported.OrderBy(feature => feature.Key, StringComparer.Ordinal).ToList(),
+                "The cluster has no features.",
+                new("feature", feature => feature.Key),
+                new("level", feature => features.Finalized.TryGetValue(feature.Key, out var level) ? level.Highest : 0),
+                new("lowest", feature => feature.Value.Lowest),
+                new("highest", feature => feature.Value.Highest));
+        }, "The lowest and highest are those that the program of the broker knows.");
 
     private static ClusterCommand CreateUpgradeCommand()
     {
         var levels = new Argument<string[]>("FEATURE=LEVEL") { Arity = ArgumentArity.OneOrMore };
-        var downgrade = new Option<bool>("--downgrade") { Description = "also to lower levels, where no metadata is lost by it" };
+        var downgrade = new Option<bool>("--downgrade")
+        {
+            Description = "also to lower levels, where no metadata is lost by it",
+        };
         var dryRun = Options.DryRun();
         return new ClusterCommand("upgrade", "have the cluster agree on other levels of features", async session =>
         {
@@ -132,25 +160,27 @@ internal static class WholeClusterCommands
         return level;
     }
 
-    private static ClusterCommand CreateQuorumCommand() => new("quorum", "show the nodes that keep the cluster's metadata", async session =>
-    {
-        var quorum = await session.Admin.DescribeQuorumAsync().ConfigureAwait(false);
-        var leaderEndOffset = quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.Leader)?.LogEndOffset;
-        session.Output.WriteDetails(
-            ("leader", quorum.Leader),
-            ("epoch", quorum.LeaderEpoch),
-            ("committed", quorum.HighWatermark),
-            ("nodes", new Table<(QuorumReplica Node, string Role)>(
-                quorum.Voters.Select(node => (node, node.Id == quorum.Leader ? "leader" : "voter"))
-                    .Concat(quorum.Observers.Select(node => (node, "observer"))),
-                new("node", entry => entry.Node.Id),
-                new("role", entry => entry.Role),
-                new("end", entry => entry.Node.LogEndOffset),
-                new("lag", entry => leaderEndOffset - entry.Node.LogEndOffset),
-                new("caught up", entry => entry.Node.LastCaughtUp),
-                new("directory", entry => entry.Node.DirectoryId.ToString()))));
-    });
+    private static ClusterCommand CreateQuorumCommand() =>
+        new("quorum", "show the nodes that keep the cluster's metadata", async session =>
+        {
+            var quorum = await session.Admin.DescribeQuorumAsync().ConfigureAwait(false);
+            var leaderEndOffset = quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.Leader)?.LogEndOffset;
+            session.Output.WriteDetails(
+                ("leader", quorum.Leader),
+                ("epoch", quorum.LeaderEpoch),
+                ("committed", quorum.HighWatermark),
+                ("nodes", new Table<(QuorumReplica Node, string Role)>(
+                    quorum.Voters.Select(node => (node, node.Id == quorum.Leader ? "leader" : "voter"))
+                        .Concat(quorum.Observers.Select(node => (node, "observer"))),
+                    new("node", entry => entry.Node.Id),
+                    new("role", entry => entry.Role),
+                    new("end", entry => entry.Node.LogEndOffset),
+                    new("lag", entry => leaderEndOffset - entry.Node.LogEndOffset),
+                    new("caught up", entry => entry.Node.LastCaughtUp),
+                    new("directory", entry => entry.Node.DirectoryId.ToString()))));
+        });
 
     private static Task<ClusterSnapshot> ScanClusterAsync(Session session) =>
-        new ClusterScanner(session.Admin, session.Health, TimeProvider.System).TakeAsync(before: null, CancellationToken.None);
+        new ClusterScanner(session.Admin, session.Health, TimeProvider.System)
+            .TakeAsync(before: null, CancellationToken.None);
 }

@@ -23,7 +23,9 @@ internal sealed partial class Completer(
             words.RemoveAt(words.Count - 1);
         }
 
-        return FindSuggestions(words, partialWord).Where(found => found.Text.StartsWith(partialWord, StringComparison.Ordinal)).DistinctBy(found => found.Text);
+        return FindSuggestions(words, partialWord)
+            .Where(found => found.Text.StartsWith(partialWord, StringComparison.Ordinal))
+            .DistinctBy(found => found.Text);
     }
 
     private IEnumerable<Suggestion> FindSuggestions(List<string> words, string partialWord)
@@ -83,7 +85,8 @@ internal sealed partial class Completer(
         var parsed = group.Parse(words, CommandTree.Parsing);
         var command = parsed.CommandResult.Command;
         var context = parsed.GetCompletionContext();
-        var precedingOption = command.Options.FirstOrDefault(option => option.Name == words[^1] || option.Aliases.Contains(words[^1]));
+        var precedingOption = command.Options.FirstOrDefault(
+            option => option.Name == words[^1] || option.Aliases.Contains(words[^1]));
         if (precedingOption is not null && precedingOption.ValueType != typeof(bool))
         {
             return ToSuggestions(precedingOption.CompletionSources.SelectMany(source => source(context)));
@@ -91,7 +94,8 @@ internal sealed partial class Completer(
 
         if (partialWord.StartsWith('-'))
         {
-            return command.Options.Where(option => !option.Hidden).Select(option => new Suggestion(option.Name, option.Description ?? ""));
+            return command.Options.Where(option => !option.Hidden)
+                .Select(option => new Suggestion(option.Name, option.Description ?? ""));
         }
 
         var nextArgument = command.Arguments.FirstOrDefault(
@@ -103,7 +107,8 @@ internal sealed partial class Completer(
         ];
     }
 
-    private static IEnumerable<Suggestion> ToSuggestions(IEnumerable<System.CommandLine.Completions.CompletionItem> items) =>
+    private static IEnumerable<Suggestion> ToSuggestions(
+        IEnumerable<System.CommandLine.Completions.CompletionItem> items) =>
         items.Select(item => new Suggestion(item.Label, item.Detail ?? ""));
 
     [GeneratedRegex(@"^\s+(?:-\w, )?(?<name>--[a-z][a-z-]*)", RegexOptions.Multiline)]

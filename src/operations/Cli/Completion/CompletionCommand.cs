@@ -67,7 +67,8 @@ internal sealed class CompletionCommand : ICommand
     {
         if (arguments is not [var shell] || !Scripts.TryGetValue(shell, out var script))
         {
-            throw new CommandException($"Name a shell: {string.Join(", ", Scripts.Keys)}.{Hints.For(string.Concat(arguments), Scripts.Keys)}");
+            throw new CommandException(
+                $"Name a shell: {string.Join(", ", Scripts.Keys)}.{Hints.For(string.Concat(arguments), Scripts.Keys)}");
         }
 
         terminal.Output.WriteLine(script.ReplaceLineEndings("\n"));

@@ -24,17 +24,26 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
         new Arguments(arguments).NoWords();
         string[] lines =
         [
-            ".TH MILENA 1 \"\" Milena", ".nh", ".ad l",
-            ".SH NAME", @"milena \- event-streaming platform that speaks Kafka's protocol",
-            ".SH SYNOPSIS", @"\fBmilena\fR [\fICOMMAND\fR] [\fIoptions\fR]",
-            ".SH DESCRIPTION", "Without a command, the program runs a node. The other commands work on any Kafka-compatible cluster.",
-            ".SH COMMANDS", .. tree.Helps.SelectMany(command => FormatSection(command.Name, command.Help)),
+            ".TH MILENA 1 \"\" Milena",
+            ".nh",
+            ".ad l",
+            ".SH NAME",
+            @"milena \- event-streaming platform that speaks Kafka's protocol",
+            ".SH SYNOPSIS",
+            @"\fBmilena\fR [\fICOMMAND\fR] [\fIoptions\fR]",
+            ".SH DESCRIPTION",
+            "Without a command, the program runs a node. The other commands work on any Kafka-compatible cluster.",
+            ".SH COMMANDS",
+            .. tree.Helps.SelectMany(command => FormatSection(command.Name, command.Help)),
         ];
         terminal.Output.Write(string.Join('\n', lines) + '\n');
         return Task.FromResult(ExitCodes.Success);
     }
 
-    /// <summary>A help text has a usage line, paragraphs, and indented lines: rows of a table with their further lines, or examples.</summary>
+    /// <summary>
+    /// A help text has a usage line, paragraphs, and indented lines: rows of a table with their further lines, or
+    /// examples.
+    /// </summary>
     private static IEnumerable<string> FormatSection(string name, string help)
     {
         yield return $".SS {CommandTree.Program} {name}";
@@ -48,16 +57,20 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
             yield return line switch
             {
                 "" => ".PP",
-                _ when row.Success => $".TP\n\\fB{EscapeRoff(row.Groups["term"].Value)}\\fR\n{EscapeRoff(row.Groups["text"].Value)}",
+                _ when row.Success =>
+                    $".TP\n\\fB{EscapeRoff(row.Groups["term"].Value)}\\fR\n{EscapeRoff(row.Groups["text"].Value)}",
                 [' ', ..] when !isInRow => $".nf\n{EscapeRoff(line)}\n.fi",
                 // A line that begins a sentence may follow one that ends in a command, without a full stop.
-                _ when line.Trim() is [>= 'A' and <= 'Z', >= 'a' and <= 'z', ..] sentence => $".br\n{EscapeRoff(sentence)}",
+                _ when line.Trim() is [>= 'A' and <= 'Z', >= 'a' and <= 'z', ..] sentence =>
+                    $".br\n{EscapeRoff(sentence)}",
                 _ => EscapeRoff(line.Trim()),
             };
         }
     }
 
-    /// <summary>Roff takes a leading dot for a request, and would print hyphens and quotes in forms that a shell does not know.</summary>
+    /// <summary>
+    /// Roff takes a leading dot for a request, and would print hyphens and quotes in forms that a shell does not know.
+    /// </summary>
     private static string EscapeRoff(string text) => @"\&" + Padding().Replace(text, " ")
         .Replace(@"\", @"\e", StringComparison.Ordinal).Replace("-", @"\-", StringComparison.Ordinal)
         .Replace("'", @"\(aq", StringComparison.Ordinal).Replace("~", @"\(ti", StringComparison.Ordinal);

@@ -14,10 +14,12 @@ internal static class ConfigCommands
 
     private static readonly ResourceManager SettingDescriptions = new("SettingTexts", typeof(ConfigCommands).Assembly);
 
-    public static Command Create() => new("config") { CreateDescribeCommand(), CreateSetCommand(), CreateResetCommand() };
+    public static Command Create() =>
+        new("config") { CreateDescribeCommand(), CreateSetCommand(), CreateResetCommand() };
 
     /// <summary>Changes settings, after asking the user if that cannot be undone.</summary>
-    public static async Task AlterAsync(Session session, ConfigResource resource, ConfigChange[] changes, Option<bool> yes)
+    public static async Task AlterAsync(
+        Session session, ConfigResource resource, ConfigChange[] changes, Option<bool> yes)
     {
         if (await KeyIndexLoss.FindAsync(session.Admin, resource, changes).ConfigureAwait(false) is { } loss)
         {
@@ -33,28 +35,30 @@ internal static class ConfigCommands
         var name = CreateNameArgument();
         var keys = new Argument<string[]>("SETTING") { Arity = ArgumentArity.ZeroOrMore, Description = "only these" };
         var all = new Option<bool>("--all", "-a") { Description = "also the settings that have their defaults" };
-        return new ClusterCommand("describe", "show settings, what they mean, and where their values come from", async session =>
-        {
-            var resource = ParseResource(session.Get(kind), session.Get(name));
-            var selectedKeys = session.Get(keys);
-            var keyFilter = selectedKeys.Length > 0 ? selectedKeys : null;
-            var described = await session.Admin.DescribeConfigsAsync([resource], keyFilter, includeDocumentation: true)
-                .ConfigureAwait(false);
-            var includeDefaults = keyFilter is not null || session.Get(all);
-            var settings = described[resource].Values.Where(setting => includeDefaults || !setting.IsDefault)
-                .OrderBy(setting => setting.Name, StringComparer.Ordinal)
-                .ToList();
-            var emptyMessage = keyFilter is null
-                ? "All settings have their defaults. To see them: --all"
-                : $"There is no such setting of {resource}.";
-            session.Output.WriteRows(
-                settings,
-                emptyMessage,
-                new("setting", setting => setting.Name),
-                new("value", setting => setting.IsSensitive ? "(secret)" : setting.Value),
-                new("source", setting => FormatSource(setting.Source)),
-                new("meaning", GetDocumentation));
-        }) { kind, name, keys, all };
+        return new ClusterCommand(
+            "describe", "show settings, what they mean, and where their values come from", async session =>
+            {
+                var resource = ParseResource(session.Get(kind), session.Get(name));
+                var selectedKeys = session.Get(keys);
+                var keyFilter = selectedKeys.Length > 0 ? selectedKeys : null;
+                var described = await session.Admin.DescribeConfigsAsync(
+                    [resource], keyFilter, includeDocumentation: true)
+                    .ConfigureAwait(false);
+                var includeDefaults = keyFilter is not null || session.Get(all);
+                var settings = described[resource].Values.Where(setting => includeDefaults || !setting.IsDefault)
+                    .OrderBy(setting => setting.Name, StringComparer.Ordinal)
+                    .ToList();
+                var emptyMessage = keyFilter is null
+                    ? "All settings have their defaults. To see them: --all"
+                    : $"There is no such setting of {resource}.";
+                session.Output.WriteRows(
+                    settings,
+                    emptyMessage,
+                    new("setting", setting => setting.Name),
+                    new("value", setting => setting.IsSensitive ? "(secret)" : setting.Value),
+                    new("source", setting => FormatSource(setting.Source)),
+                    new("meaning", GetDocumentation));
+            }) { kind, name, keys, all };
     }
 
     private static ClusterCommand CreateSetCommand()
@@ -67,7 +71,11 @@ internal static class ConfigCommands
         {
             var resource = ParseResource(session.Get(kind), session.Get(name));
             var values = Options.ParseAssignments(session.Get(settings));
-            await AlterAsync(session, resource, [.. values.Select(value => ConfigChange.Set(value.Key, value.Value))], yes).ConfigureAwait(false);
+            await AlterAsync(
+                session,
+                resource,
+                [.. values.Select(value => ConfigChange.Set(value.Key, value.Value))],
+                yes).ConfigureAwait(false);
             var notes = "";
             if (session.Get(kind) == "broker" && !session.Output.IsJson)
             {
@@ -75,14 +83,18 @@ internal static class ConfigCommands
             }
 
             session.Output.WriteResult(
-                $"Changed {string.Join(", ", values.Keys)} of {resource}.{notes}", (session.Get(kind), resource.Name), ("changed", values.Keys));
+                $"Changed {string.Join(", ", values.Keys)} of {resource}.{notes}",
+                (session.Get(kind), resource.Name),
+                ("changed", values.Keys));
         }, "The others stay as they are.") { kind, name, settings, yes };
     }
 
     /// <summary>Milena's brokers say in a setting's documentation that its value has no effect.</summary>
-    private static async Task<string> DescribeIgnoredSettingsAsync(Session session, ConfigResource resource, string[] names)
+    private static async Task<string> DescribeIgnoredSettingsAsync(
+        Session session, ConfigResource resource, string[] names)
     {
-        var described = await session.Admin.DescribeConfigsAsync([resource], names, includeDocumentation: true).ConfigureAwait(false);
+        var described = await session.Admin.DescribeConfigsAsync([resource], names, includeDocumentation: true)
+            .ConfigureAwait(false);
         if (described.Errors.Count > 0)
         {
             return "";
@@ -102,9 +114,12 @@ internal static class ConfigCommands
         return new ClusterCommand("reset", "reset settings to the cluster's values", async session =>
         {
             var resource = ParseResource(session.Get(kind), session.Get(name));
-            await AlterAsync(session, resource, [.. session.Get(keys).Select(ConfigChange.Reset)], yes).ConfigureAwait(false);
+            await AlterAsync(session, resource, [.. session.Get(keys).Select(ConfigChange.Reset)], yes)
+                .ConfigureAwait(false);
             session.Output.WriteResult(
-                $"Reset {string.Join(", ", session.Get(keys))} of {resource}.", (session.Get(kind), resource.Name), ("changed", session.Get(keys)));
+                $"Reset {string.Join(", ", session.Get(keys))} of {resource}.",
+                (session.Get(kind), resource.Name),
+                ("changed", session.Get(keys)));
         }) { kind, name, keys, yes };
     }
 
@@ -121,13 +136,14 @@ internal static class ConfigCommands
             Description = $"of the topic or group, or the broker's number; {AllBrokers}: what applies to brokers without a value of their own"
         }.Completing(CompleteResourceNames);
 
-    private static IEnumerable<string> CompleteResourceNames(CompletionContext context) => context.ParseResult.GetValue<string>("KIND") switch
-    {
-        "topic" => ClusterNames.Topics(context),
-        "group" => ClusterNames.Groups(context),
-        "broker" => ClusterNames.Brokers(context).Append(AllBrokers),
-        _ => [],
-    };
+    private static IEnumerable<string> CompleteResourceNames(CompletionContext context) =>
+        context.ParseResult.GetValue<string>("KIND") switch
+        {
+            "topic" => ClusterNames.Topics(context),
+            "group" => ClusterNames.Groups(context),
+            "broker" => ClusterNames.Brokers(context).Append(AllBrokers),
+            _ => [],
+        };
 
     private static ConfigResource ParseResource(string kind, string name) => kind switch
     {
@@ -135,12 +151,14 @@ internal static class ConfigCommands
         "group" => ConfigResource.Group(name),
         "broker" when name == AllBrokers => ConfigResource.AllBrokers,
         "broker" when int.TryParse(name, out var id) => ConfigResource.Broker(id),
-        "broker" => throw new CommandException($"A broker's number is expected, or '{AllBrokers}', not '{name}'. 'milena cluster brokers' shows them."),
+        "broker" => throw new CommandException(
+            $"A broker's number is expected, or '{AllBrokers}', not '{name}'. 'milena cluster brokers' shows them."),
         _ => throw new CommandException($"Settings belong to a topic, a broker or a group, not to '{kind}'."),
     };
 
     /// <summary>
-    /// The broker's documentation of the setting. Brokers before 0.4.0 send none; the text then comes from this program's resources.
+    /// The broker's documentation of the setting. Brokers before 0.4.0 send none; the text then comes from this
+    /// program's resources.
     /// </summary>
     private static string? GetDocumentation(ConfigEntry setting)
     {

@@ -13,7 +13,10 @@ using Milena.Operations.Sql;
 
 namespace Milena.Cli.Diagnostics;
 
-/// <summary>Collects the parts of a debug bundle. Most are the JSON of other commands, each with its own connection and time limits.</summary>
+/// <summary>
+/// Collects the parts of a debug bundle. Most are the JSON of other commands, each with its own connection and time
+/// limits.
+/// </summary>
 /// <param name="shared">The options by which those commands reach the brokers.</param>
 internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnections services)
 {
@@ -22,10 +25,15 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
 
     private const int MaxConcurrency = 4;
 
-    /// <summary>Limits the runs of a describe command, since each may wait for a broker that does not respond.</summary>
+    /// <summary>
+    /// Limits the runs of a describe command, since each may wait for a broker that does not respond.
+    /// </summary>
     private const int MaxFailures = 5;
 
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly ConcurrentDictionary<string, string> _parts = [];
     private readonly ConcurrentQueue<string> _missing = [];
@@ -81,10 +89,12 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
 
         foreach (var (index, path) in logs.Index())
         {
-            parts.Add(() => CollectPartAsync($"logs/{index + 1}-{Path.GetFileName(path)}", () => ReadLogTailAsync(path)));
+            parts.Add(
+                () => CollectPartAsync($"logs/{index + 1}-{Path.GetFileName(path)}", () => ReadLogTailAsync(path)));
         }
 
-        await Parallel.ForEachAsync(parts, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency }, async (part, _) => await part());
+        await Parallel.ForEachAsync(
+            parts, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency }, async (part, _) => await part());
     }
 
     /// <summary>Hides secrets only now, when those of all parts are known.</summary>
@@ -94,10 +104,12 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         foreach (var (name, text) in _parts.OrderBy(part => part.Key, StringComparer.Ordinal))
         {
             using var entry = new StreamWriter(zip.CreateEntry(name).Open());
-            var isJson = Path.GetExtension(name) is ".json" or ".jsonl" && !name.StartsWith("logs/", StringComparison.Ordinal);
+            var isJson = Path.GetExtension(name) is ".json" or ".jsonl"
+                && !name.StartsWith("logs/", StringComparison.Ordinal);
             if (isJson)
             {
-                entry.Write(string.Concat(ParseJsonLines(text).Select(node => $"{RedactSecrets(node)?.ToJsonString(Json)}\n")));
+                entry.Write(
+                    string.Concat(ParseJsonLines(text).Select(node => $"{RedactSecrets(node)?.ToJsonString(Json)}\n")));
             }
             else
             {
@@ -112,7 +124,8 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
     private static async Task<string> ReadLogTailAsync(string path)
     {
         // Reads all of it, since a pipe cannot seek, and only its start tells the encoding.
-        using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
+        using var reader = new StreamReader(
+            new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
         var blocks = new Queue<string>();
         var buffer = new char[1 << 16];
         var isTruncated = false;
@@ -138,7 +151,9 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         return $"(earlier lines are left out)\n{wholeLines}";
     }
 
-    /// <summary>Redacts secrets in each unescaped string, and the values of settings whose names indicate a secret.</summary>
+    /// <summary>
+    /// Redacts secrets in each unescaped string, and the values of settings whose names indicate a secret.
+    /// </summary>
     private JsonNode? RedactSecrets(JsonNode? node) => node switch
     {
         JsonObject members =>
@@ -161,7 +176,9 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         var brokers = await CollectCommandOutputAsync("cluster/brokers.jsonl", "cluster", "brokers");
         await CollectCommandOutputAsync("settings/all-brokers.jsonl", "config", "describe", "broker", "all");
         await Task.WhenAll(brokers.Select(broker => $"{broker?["broker"]}")
-            .Select(id => CollectCommandOutputAsync($"settings/broker-{id}.jsonl", "config", "describe", "broker", id, "--all")));
+            .Select(
+                id => CollectCommandOutputAsync(
+                    $"settings/broker-{id}.jsonl", "config", "describe", "broker", id, "--all")));
     }
 
     private async Task ListAndDescribeAsync(string kind, params string[] options)
@@ -171,12 +188,14 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         var done = 0;
         for (var runs = 0; done < names.Count && runs < MaxFailures; runs++)
         {
-            var described = await CollectCommandOutputAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[done..]]);
+            var described =
+                await CollectCommandOutputAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[done..]]);
             // The command ends at the first name that fails, such as one that was deleted meanwhile. Skip that name.
             done += described.Count + 1;
             if (done < names.Count && runs + 1 == MaxFailures)
             {
-                _missing.Enqueue($"{kind}s/details.jsonl: After {MaxFailures} failures, the last {names.Count - done} are left out.");
+                _missing.Enqueue(
+                    $"{kind}s/details.jsonl: After {MaxFailures} failures, the last {names.Count - done} are left out.");
             }
         }
     }
@@ -188,11 +207,13 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         using var errors = new StringWriter();
         var optionsEnd = words.TakeWhile(word => word != "--").Count();
         var exitCode = await new CommandTree([]).RunAsync(
-            [.. words[..optionsEnd], .. shared, "--output", "json", .. words[optionsEnd..]], new Terminal(output, errors));
+            [.. words[..optionsEnd], .. shared, "--output", "json", .. words[optionsEnd..]],
+            new Terminal(output, errors));
         // The exit code 1 without an error is a response, such as that the cluster is not healthy.
         if (exitCode != ExitCodes.Success && errors.ToString().Trim() is { Length: > 0 } error)
         {
-            _missing.Enqueue($"{name}: {error.Replace($"{CommandTree.Program}: ", "", StringComparison.Ordinal).ReplaceLineEndings(" ")}");
+            _missing.Enqueue(
+                $"{name}: {error.Replace($"{CommandTree.Program}: ", "", StringComparison.Ordinal).ReplaceLineEndings(" ")}");
         }
 
         if (exitCode == ExitCodes.Success || output.ToString().Length > 0)
@@ -217,11 +238,12 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         return JsonSerializer.Serialize(await SqlCatalog.LoadAsync(sql), Json);
     }
 
-    private Task CollectServiceJsonAsync(string name, Service service, string path) => CollectPartAsync(name, async () =>
-    {
-        var json = await services.GetOrOpenClient(service).GetStringAsync(new Uri(path, UriKind.Relative));
-        return JsonNode.Parse(json)?.ToJsonString() ?? "null";
-    });
+    private Task CollectServiceJsonAsync(string name, Service service, string path) =>
+        CollectPartAsync(name, async () =>
+        {
+            var json = await services.GetOrOpenClient(service).GetStringAsync(new Uri(path, UriKind.Relative));
+            return JsonNode.Parse(json)?.ToJsonString() ?? "null";
+        });
 
     /// <summary>These ports take no login, so the user's is not sent there.</summary>
     private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"metrics/{number}.txt", async () =>
@@ -239,8 +261,9 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         {
             _parts[name] = await read();
         }
-        catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or ArgumentException
-            || ServiceConnections.IsServiceError(e))
+        catch (Exception e)
+            when (e is CommandException or IOException or UnauthorizedAccessException or ArgumentException
+                || ServiceConnections.IsServiceError(e))
         {
             _missing.Enqueue($"{name}: {e.Message.ReplaceLineEndings(" ")}");
         }

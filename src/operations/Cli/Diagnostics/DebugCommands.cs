@@ -31,35 +31,38 @@ internal static class DebugCommands
             DefaultValueFactory = _ => []
         };
         var services = new ServiceOptions();
-        return new ClusterCommand("bundle", "write the state, settings, metrics and logs of a cluster into one zip file", async session =>
-        {
-            var path = session.Get(file) ?? string.Create(CultureInfo.InvariantCulture, $"milena-bundle-{DateTime.UtcNow:yyyyMMdd-HHmmss}.zip");
-            List<string> connectionArguments = ["--server", session.Server];
-            if (session.ConfigFile is { } config)
+        return new ClusterCommand(
+            "bundle", "write the state, settings, metrics and logs of a cluster into one zip file", async session =>
             {
-                connectionArguments.AddRange(["--config", config]);
-            }
+                var path = session.Get(file)
+                    ?? string.Create(
+                        CultureInfo.InvariantCulture, $"milena-bundle-{DateTime.UtcNow:yyyyMMdd-HHmmss}.zip");
+                List<string> connectionArguments = ["--server", session.Server];
+                if (session.ConfigFile is { } config)
+                {
+                    connectionArguments.AddRange(["--config", config]);
+                }
 
-            using var connections = services.Open(session);
-            var bundle = new DebugBundle(connectionArguments, connections);
-            try
-            {
-                // Open it first: a wrong path should not show only after all the waiting.
-                await using var zip = new ZipArchive(CreateOwnerOnlyFile(path), ZipArchiveMode.Create);
-                await bundle.CollectAsync(session.Get(metrics)!, session.Get(logs)!);
-                bundle.WriteTo(zip);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new CommandException($"The file {path} cannot be written: {e.Message}");
-            }
+                using var connections = services.Open(session);
+                var bundle = new DebugBundle(connectionArguments, connections);
+                try
+                {
+                    // Open it first: a wrong path should not show only after all the waiting.
+                    await using var zip = new ZipArchive(CreateOwnerOnlyFile(path), ZipArchiveMode.Create);
+                    await bundle.CollectAsync(session.Get(metrics)!, session.Get(logs)!);
+                    bundle.WriteTo(zip);
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    throw new CommandException($"The file {path} cannot be written: {e.Message}");
+                }
 
-            session.Warn(bundle.Missing);
-            session.Output.WriteResult(
-                $"Wrote {path}. Logs and errors in it may quote data: look through it before you pass it on.",
-                ("file", path),
-                ("missing", bundle.Missing));
-        }, "It has no records and no secrets. A part that cannot be had is named in missing.txt, and does not end the command.")
+                session.Warn(bundle.Missing);
+                session.Output.WriteResult(
+                    $"Wrote {path}. Logs and errors in it may quote data: look through it before you pass it on.",
+                    ("file", path),
+                    ("missing", bundle.Missing));
+            }, "It has no records and no secrets. A part that cannot be had is named in missing.txt, and does not end the command.")
         { file, metrics, logs, services.All };
     }
 

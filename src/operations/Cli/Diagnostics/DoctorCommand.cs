@@ -17,35 +17,42 @@ internal static class DoctorCommand
             Description = "the data directory of a node on this machine, whose disk is looked at too"
         };
         var json = new Option<bool>("--json") { Description = "the same as --output json" };
-        return new ClusterCommand("doctor", "tell what endangers a cluster and its machine, and what to do", async session =>
-        {
-            var output = session.Get(json) ? new Output(session.Terminal.Output, isJson: true) : session.Output;
-            var inspectsMachine = session.Get(data) is not null || IsOnThisMachine(session.Server);
-            var machine = inspectsMachine ? ReadMachineFacts(session.Get(data)) : null;
-            var (facts, connectionFailure) = await ReadClusterFactsAsync(session, machine).ConfigureAwait(false);
-            List<Finding> findings = [.. Checks.Check(facts)];
-            if (connectionFailure is not null)
+        return new ClusterCommand(
+            "doctor", "tell what endangers a cluster and its machine, and what to do", async session =>
             {
-                findings.Insert(0, connectionFailure);
-            }
+                var output = session.Get(json) ? new Output(session.Terminal.Output, isJson: true) : session.Output;
+                var inspectsMachine = session.Get(data) is not null || IsOnThisMachine(session.Server);
+                var machine = inspectsMachine ? ReadMachineFacts(session.Get(data)) : null;
+                var (facts, connectionFailure) = await ReadClusterFactsAsync(session, machine).ConfigureAwait(false);
+                List<Finding> findings = [.. Checks.Check(facts)];
+                if (connectionFailure is not null)
+                {
+                    findings.Insert(0, connectionFailure);
+                }
 
-            foreach (var finding in findings)
-            {
-                output.WriteResult($"{finding}", ("danger", finding.DangerName), ("problem", finding.Problem), ("remedy", finding.Remedy));
-            }
+                foreach (var finding in findings)
+                {
+                    output.WriteResult(
+                        $"{finding}",
+                        ("danger", finding.DangerName),
+                        ("problem", finding.Problem),
+                        ("remedy", finding.Remedy));
+                }
 
-            if (findings.Count == 0 && !output.IsJson)
-            {
-                output.WriteResult("Nothing is wrong.");
-            }
+                if (findings.Count == 0 && !output.IsJson)
+                {
+                    output.WriteResult("Nothing is wrong.");
+                }
 
-            if (connectionFailure is not null)
-            {
-                return ExitCodes.Unreachable;
-            }
+                if (connectionFailure is not null)
+                {
+                    return ExitCodes.Unreachable;
+                }
 
-            return findings.Any(finding => finding.Danger == Danger.Serious) ? ExitCodes.Failure : ExitCodes.Success;
-        }, "The greatest danger comes first. Ends with 1 if something is serious. It changes nothing, "
+                return findings.Any(finding => finding.Danger == Danger.Serious)
+                    ? ExitCodes.Failure
+                    : ExitCodes.Success;
+            }, "The greatest danger comes first. Ends with 1 if something is serious. It changes nothing, "
             + "and looks at the machine if the server is on it, or --data is given.")
         { data, json };
     }
@@ -62,20 +69,31 @@ internal static class DoctorCommand
         }
     }
 
-    /// <summary>Reads the cluster's facts. If no broker responds, the machine's facts are still returned, because they may show why.</summary>
-    private static async Task<(Facts Facts, Finding? Silence)> ReadClusterFactsAsync(Session session, MachineFacts? machine)
+    /// <summary>
+    /// Reads the cluster's facts. If no broker responds, the machine's facts are still returned, because they may show
+    /// why.
+    /// </summary>
+    private static async Task<(Facts Facts, Finding? Silence)> ReadClusterFactsAsync(
+        Session session, MachineFacts? machine)
     {
         if (session.Server.Contains("://", StringComparison.Ordinal))
         {
-            return (await new FactsReader(session.Client, session.Settings.Security).ReadAsync(machine, session.Stopped).ConfigureAwait(false), null);
+            return (await new FactsReader(session.Client, session.Settings.Security)
+                .ReadAsync(machine, session.Stopped)
+                .ConfigureAwait(false),
+                null);
         }
 
         // Use a separate client, because the session's client ends the command when no broker responds.
         var unreachable = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var transport = new BootstrapTransport(session.Server, session.Settings.Security, unreachable, new WaitIndicator(session.Terminal));
+        var transport = new BootstrapTransport(
+            session.Server, session.Settings.Security, unreachable, new WaitIndicator(session.Terminal));
         await using var client = MilenaClient.Connect(transport, session.Server, session.Settings.Client);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(session.Stopped);
-        var reader = new FactsReader(client, session.Settings.Security) { Health = new(client.Admin, transport.WhenUnreachable) };
+        var reader = new FactsReader(client, session.Settings.Security)
+        {
+            Health = new(client.Admin, transport.WhenUnreachable),
+        };
         var reading = reader.ReadAsync(machine, stop.Token);
         if (await Task.WhenAny(reading, unreachable.Task).ConfigureAwait(false) == reading)
         {
@@ -85,7 +103,10 @@ internal static class DoctorCommand
         await stop.CancelAsync().ConfigureAwait(false);
         await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return (new Facts { Machine = machine },
-            new Finding(Danger.Serious, $"The cluster at {session.Server} cannot be looked at.", await unreachable.Task.ConfigureAwait(false)));
+            new Finding(
+                Danger.Serious,
+                $"The cluster at {session.Server} cannot be looked at.",
+                await unreachable.Task.ConfigureAwait(false)));
     }
 
     private static bool IsOnThisMachine(string server) =>

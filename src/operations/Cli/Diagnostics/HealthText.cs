@@ -10,7 +10,8 @@ internal static class HealthText
 
     private const string Healthy = "ok";
 
-    public static string OfBroker(HealthState state) => state.Worst == SymptomKind.OutOfSync ? "out of sync" : FormatSymptom(state.Worst);
+    public static string OfBroker(HealthState state) =>
+        state.Worst == SymptomKind.OutOfSync ? "out of sync" : FormatSymptom(state.Worst);
 
     public static string OfDirectory(HealthState state) =>
         state.Worst == SymptomKind.FailedDirectory ? nameof(ErrorCode.KafkaStorageError) : FormatSymptom(state.Worst);
@@ -23,7 +24,8 @@ internal static class HealthText
             return FormatSymptom(state.Worst);
         }
 
-        return string.Join(", ", state.Symptoms.Select(symptom => $"{symptom.Partitions} {FormatSymptom(symptom.Kind)}"));
+        return string.Join(
+            ", ", state.Symptoms.Select(symptom => $"{symptom.Partitions} {FormatSymptom(symptom.Kind)}"));
     }
 
     private static string FormatSymptom(SymptomKind? kind) => kind switch

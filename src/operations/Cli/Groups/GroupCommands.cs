@@ -10,13 +10,24 @@ namespace Milena.Cli.Groups;
 /// <summary><c>milena group</c>: consumers and how far they have read.</summary>
 internal static class GroupCommands
 {
-    public static Command Create() => new("group") { CreateListCommand(), CreateDescribeCommand(), GroupReset.Create(), CreateDeleteCommand() };
+    public static Command Create() =>
+        new("group") { CreateListCommand(), CreateDescribeCommand(), GroupReset.Create(), CreateDeleteCommand() };
 
     private static ClusterCommand CreateListCommand()
     {
-        var text = new Argument<string?>("TEXT") { Arity = ArgumentArity.ZeroOrOne, Description = "only groups with this in their names" };
-        var state = new Option<string?>("--state") { HelpName = "STATE", Description = "only groups in this state, such as stable or empty" };
-        state.UsuallyOneOf("stable", "empty", "dead", "assigning", "reconciling", "PreparingRebalance", "CompletingRebalance", "NotReady");
+        var text = new Argument<string?>("TEXT")
+        {
+            Arity = ArgumentArity.ZeroOrOne,
+            Description = "only groups with this in their names",
+        };
+        var state = new Option<string?>("--state")
+        {
+            HelpName = "STATE",
+            Description = "only groups in this state, such as stable or empty",
+        };
+        state.UsuallyOneOf(
+            "stable", "empty", "dead", "assigning", "reconciling", "PreparingRebalance", "CompletingRebalance",
+            "NotReady");
         var type = new Option<string?>("--type")
         {
             HelpName = "TYPE",
@@ -26,7 +37,13 @@ internal static class GroupCommands
         var byLag = new Option<bool>("--by-lag") { Description = "the greatest lag first" };
         return new ClusterCommand("list", "list groups with their lag", async session =>
         {
-            var query = new GroupQuery { Text = session.Get(text) ?? "", State = session.Get(state), Type = session.Get(type), Take = int.MaxValue };
+            var query = new GroupQuery
+            {
+                Text = session.Get(text) ?? "",
+                State = session.Get(state),
+                Type = session.Get(type),
+                Take = int.MaxValue,
+            };
             if (session.Get(byLag))
             {
                 query = query with { Order = GroupOrder.Lag, IsDescending = true };
@@ -41,7 +58,8 @@ internal static class GroupCommands
 
             session.Output.WriteRows(
                 groups,
-                await session.DescribeEmptyAsync(AclResourceType.Group, groups.Count, "There are no such groups.").ConfigureAwait(false),
+                await session.DescribeEmptyAsync(AclResourceType.Group, groups.Count, "There are no such groups.")
+                    .ConfigureAwait(false),
                 new("group", group => group.Group.Id),
                 new("type", group => group.Group.Type),
                 new("state", group => group.Group.State),
@@ -58,7 +76,8 @@ internal static class GroupCommands
             var lagSince = session.Output.TextOrJson("lag since", json: "unread since");
             foreach (var name in session.Get(names))
             {
-                var (group, lag, partitions) = await session.Client.InspectGroupAsync(name, withTimes: true).ConfigureAwait(false);
+                var (group, lag, partitions) = await session.Client.InspectGroupAsync(name, withTimes: true)
+                    .ConfigureAwait(false);
                 session.Output.WriteDetails(
                     ("group", name),
                     ("type", group.Type),
@@ -75,13 +94,15 @@ internal static class GroupCommands
                         new("end", partition => partition.Lag?.End),
                         new("lag", partition => partition.Lag?.Records),
                         new(lagSince, partition => partition.Lag?.UnreadSince),
-                        new("member", partition => string.Join(',', partition.Members.Select(member => member.ClientId).Distinct())))),
+                        new("member", partition =>
+                            string.Join(',', partition.Members.Select(member => member.ClientId).Distinct())))),
                     ("members", new Table<MemberDescription>(
                         group.Members,
                         new("client", member => member.ClientId),
                         new("host", member => member.Host),
                         new("member", member => member.InstanceId ?? member.Id),
-                        new("reads", member => member.Partitions.Select(partition => $"{partition.Topic}:{partition.Partition}")))));
+                        new("reads", member =>
+                            member.Partitions.Select(partition => $"{partition.Topic}:{partition.Partition}")))));
             }
         }) { names };
     }
@@ -119,7 +140,10 @@ internal static class GroupCommands
                     await session.Admin.ForgetTopicAsync(described, topic).ConfigureAwait(false);
                 }
 
-                session.Output.WriteResult($"Deleted the offsets of the group '{group}' in {QuoteNames(selectedTopics)}.", ("group", group), ("topics", selectedTopics));
+                session.Output.WriteResult(
+                    $"Deleted the offsets of the group '{group}' in {QuoteNames(selectedTopics)}.",
+                    ("group", group),
+                    ("topics", selectedTopics));
             }
         }, "They must have no members.") { names, topics, yes };
     }
@@ -132,7 +156,8 @@ internal static class GroupCommands
         }
     }
 
-    private static Argument<string[]> CreateGroupsArgument() => new Argument<string[]>("GROUP") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Groups);
+    private static Argument<string[]> CreateGroupsArgument() =>
+        new Argument<string[]>("GROUP") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Groups);
 
     private static string QuoteNames(IEnumerable<string> names) => string.Join(", ", names.Select(name => $"'{name}'"));
 }

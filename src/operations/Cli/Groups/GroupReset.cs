@@ -5,7 +5,9 @@ using Milena.Operations.Groups;
 
 namespace Milena.Cli.Groups;
 
-/// <summary><c>milena group reset</c>: changes a group's offsets, so that it reads records again or skips them.</summary>
+/// <summary>
+/// <c>milena group reset</c>: changes a group's offsets, so that it reads records again or skips them.
+/// </summary>
 internal static class GroupReset
 {
     public static ClusterCommand Create()
@@ -33,7 +35,8 @@ internal static class GroupReset
             var target = ParseTarget(session.Get(to)!, DateTimeOffset.UtcNow);
             ResetScope[] selectedScopes = [.. session.Get(scopes)!.Select(PartitionText.Parse)];
             var scopeFilter = selectedScopes.Length > 0 ? selectedScopes : null;
-            var plan = await session.Client.PlanResetAsync(session.Get(name), target, scopeFilter).ConfigureAwait(false);
+            var plan =
+                await session.Client.PlanResetAsync(session.Get(name), target, scopeFilter).ConfigureAwait(false);
             session.Output.WriteRows(
                 plan.Steps,
                 "",
@@ -57,7 +60,8 @@ internal static class GroupReset
 
             session.Output.Flush();
             session.Confirm(
-                yes, $"The group '{plan.Group}' will read {ErrorText.Count(plan.ReadAgain, "record")} again, and leave {plan.PassedOver} out.");
+                yes,
+                $"The group '{plan.Group}' will read {ErrorText.Count(plan.ReadAgain, "record")} again, and leave {plan.PassedOver} out.");
             (await session.Client.ResetAsync(plan).ConfigureAwait(false)).ThrowIfFailed();
             if (!session.Output.IsJson)
             {

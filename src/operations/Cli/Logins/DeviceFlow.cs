@@ -20,7 +20,8 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
     public async Task<OidcResponse> RunAsync(string? scopes, CancellationToken cancellation)
     {
         var discovery = await client.DiscoverAsync(cancellation).ConfigureAwait(false);
-        var (device, verifier) = await RequestDeviceCodeAsync(scopes ?? OidcClient.DefaultScopes(discovery), cancellation).ConfigureAwait(false);
+        var (device, verifier) = await RequestDeviceCodeAsync(
+            scopes ?? OidcClient.DefaultScopes(discovery), cancellation).ConfigureAwait(false);
         var form = new Dictionary<string, string>
         {
             ["grant_type"] = "urn:ietf:params:oauth:grant-type:device_code",
@@ -32,10 +33,13 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
         }
 
         // verification_url is Google's name.
-        var url = device["verification_uri_complete"] ?? device["verification_url"] ?? device.Required("verification_uri");
+        var url = device["verification_uri_complete"]
+            ?? device["verification_url"] ?? device.Required("verification_uri");
         screen.WriteLine(SafeText.Line($"Open {url} and confirm the code {device.Required("user_code")}"));
-        var interval = TimeSpan.FromSeconds(Math.Clamp((device.Seconds("interval") ?? PollIntervalStep).TotalSeconds, 1, 60));
-        for (var timeLeft = device.Seconds("expires_in") ?? UnknownLifetime; timeLeft > TimeSpan.Zero; timeLeft -= interval)
+        var interval = TimeSpan.FromSeconds(
+            Math.Clamp((device.Seconds("interval") ?? PollIntervalStep).TotalSeconds, 1, 60));
+        for (var timeLeft = device.Seconds("expires_in") ?? UnknownLifetime; timeLeft
+            > TimeSpan.Zero; timeLeft -= interval)
         {
             await wait(interval, cancellation).ConfigureAwait(false);
             try
@@ -59,8 +63,11 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
         throw new OidcException("The code has expired before it was confirmed.", "expired_token");
     }
 
-    /// <summary>PKCE is no part of this grant, so it is used only on demand. Keycloak demands it of a client that enforces PKCE.</summary>
-    private async Task<(OidcResponse Device, string? Verifier)> RequestDeviceCodeAsync(string scopes, CancellationToken cancellation)
+    /// <summary>
+    /// PKCE is no part of this grant, so it is used only on demand. Keycloak demands it of a client that enforces PKCE.
+    /// </summary>
+    private async Task<(OidcResponse Device, string? Verifier)> RequestDeviceCodeAsync(
+        string scopes, CancellationToken cancellation)
     {
         const string Endpoint = "device_authorization_endpoint";
         var form = new Dictionary<string, string> { ["scope"] = scopes };
@@ -68,7 +75,8 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
         {
             return (await client.PostAsync(Endpoint, form, cancellation).ConfigureAwait(false), null);
         }
-        catch (OidcException e) when (e.Error == "invalid_request" && e.Message.Contains("code_challenge", StringComparison.Ordinal))
+        catch (OidcException e)
+            when (e.Error == "invalid_request" && e.Message.Contains("code_challenge", StringComparison.Ordinal))
         {
             var verifier = RandomNumberGenerator.GetHexString(64);
             form["code_challenge"] = Base64Url.EncodeToString(SHA256.HashData(Encoding.ASCII.GetBytes(verifier)));

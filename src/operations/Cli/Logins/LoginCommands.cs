@@ -39,12 +39,14 @@ internal static class LoginCommands
             await LoginStore.OfUser.SaveAsync(login).ConfigureAwait(false);
             if (login.RefreshToken is null)
             {
-                session.Terminal.Errors.WriteLine($"The identity provider gave no refresh token, so the login ends at {login.ExpiresAt:u}.");
+                session.Terminal.Errors.WriteLine(
+                    $"The identity provider gave no refresh token, so the login ends at {login.ExpiresAt:u}.");
             }
 
             var claims = SavedLogin.ClaimsOf(tokens["id_token"] ?? login.Token);
             var account = claims?["preferred_username"] ?? claims?["email"] ?? claims?["sub"];
-            var addresses = string.Join(", ", login.Brokers.Concat(login.Services.Select(service => service.AbsoluteUri)));
+            var addresses = string.Join(
+                ", ", login.Brokers.Concat(login.Services.Select(service => service.AbsoluteUri)));
             var asAccount = account is null ? "" : $" as {account}";
             session.Output.WriteResult(
                 SafeText.Line($"Logged in{asAccount} for {addresses}"), ("account", account), ("server", $"{login}"));
@@ -64,15 +66,19 @@ internal static class LoginCommands
         {
             try
             {
-                await using var transport = new TcpTransport(session.Settings.SecurityWith(login.HasTls, _ => new(login.Token)));
+                await using var transport =
+                    new TcpTransport(session.Settings.SecurityWith(login.HasTls, _ => new(login.Token)));
                 await using var connection = await transport
-                    .ConnectAsync(broker.IdnHost, broker.Port, options.ClientId, options.RequestTimeout, session.Stopped).ConfigureAwait(false);
+                    .ConnectAsync(
+                        broker.IdnHost, broker.Port, options.ClientId, options.RequestTimeout, session.Stopped)
+                    .ConfigureAwait(false);
                 return;
             }
             catch (LoginRefusedException e)
             {
                 var hint = DescribeRejectedToken(login.Token);
-                throw new CommandException($"{login.CreateClient().Hide(e.Message, login.Token)}\n{hint}", ExitCodes.Unreachable);
+                throw new CommandException(
+                    $"{login.CreateClient().Hide(e.Message, login.Token)}\n{hint}", ExitCodes.Unreachable);
             }
             catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException or FormatException)
             {
@@ -80,7 +86,8 @@ internal static class LoginCommands
             }
         }
 
-        throw new CommandException($"The login is not saved, because no broker at {login} can be asked: {failure}", ExitCodes.Unreachable);
+        throw new CommandException(
+            $"The login is not saved, because no broker at {login} can be asked: {failure}", ExitCodes.Unreachable);
     }
 
     private static string DescribeRejectedToken(string token)
@@ -95,10 +102,13 @@ internal static class LoginCommands
 
     private static async Task<int> LogOutAsync(Session session, bool all)
     {
-        var removed = await LoginStore.OfUser.RemoveAsync(login => all || login.IsFor(session.Server)).ConfigureAwait(false);
+        var removed =
+            await LoginStore.OfUser.RemoveAsync(login => all || login.IsFor(session.Server)).ConfigureAwait(false);
         if (removed is [] && !all)
         {
-            throw new CommandException($"There is no login for {session.Server}. Name the cluster with --server, or add --all.", ExitCodes.Failure);
+            throw new CommandException(
+                $"There is no login for {session.Server}. Name the cluster with --server, or add --all.",
+                ExitCodes.Failure);
         }
 
         var exitCode = ExitCodes.Success;
@@ -111,7 +121,8 @@ internal static class LoginCommands
             }
             catch (OidcException e)
             {
-                session.Terminal.Errors.WriteLine(SafeText.Line($"The tokens for {login} are deleted, but not revoked. {e.Message}"));
+                session.Terminal.Errors.WriteLine(
+                    SafeText.Line($"The tokens for {login} are deleted, but not revoked. {e.Message}"));
                 exitCode = ExitCodes.Failure;
             }
         }

@@ -4,7 +4,8 @@ namespace Milena.Cli.Logins;
 /// <remarks>.NET removes the header when it follows a redirect.</remarks>
 internal sealed class LoginHandler(LoginStore logins, HttpMessageHandler inner) : DelegatingHandler(inner)
 {
-    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    protected override async Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage request, CancellationToken cancellationToken)
     {
         if (request.Headers.Authorization is null && logins.Find(request.RequestUri!) is { } login)
         {

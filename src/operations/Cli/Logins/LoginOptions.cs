@@ -3,7 +3,10 @@ using Milena.Cli.Services;
 
 namespace Milena.Cli.Logins;
 
-/// <summary>The options of <c>milena login</c>. Each falls back on the file of <c>--config</c>, and then on the cluster's last login.</summary>
+/// <summary>
+/// The options of <c>milena login</c>. Each falls back on the file of <c>--config</c>, and then on the cluster's last
+/// login.
+/// </summary>
 internal sealed class LoginOptions
 {
     public const string IssuerKey = "oidc.issuer";
@@ -15,9 +18,12 @@ internal sealed class LoginOptions
 
     private readonly ServiceOptions _services = new();
     private readonly Option<string?> _issuer = CreateOption("--issuer", "URL", "the identity provider", IssuerKey);
-    private readonly Option<string?> _clientId = CreateOption("--client-id", "ID", "the command line's client there", ClientIdKey);
-    private readonly Option<string?> _scopes = CreateOption("--scopes", "LIST", "in place of openid,profile,email,offline_access", ScopesKey);
-    private readonly Option<string?> _token = CreateOption("--token-type", "access|id", "id sends the ID token instead of the access token", TokenKey);
+    private readonly Option<string?> _clientId = CreateOption(
+        "--client-id", "ID", "the command line's client there", ClientIdKey);
+    private readonly Option<string?> _scopes = CreateOption(
+        "--scopes", "LIST", "in place of openid,profile,email,offline_access", ScopesKey);
+    private readonly Option<string?> _token = CreateOption(
+        "--token-type", "access|id", "id sends the ID token instead of the access token", TokenKey);
 
     public static IEnumerable<string> Keys => [IssuerKey, ClientIdKey, SecretKey, ScopesKey, TokenKey];
 
@@ -28,9 +34,11 @@ internal sealed class LoginOptions
     public SavedLogin Read(Session session, SavedLogin? last)
     {
         var settings = session.Settings;
-        var issuer = FindOptionOrSetting(_issuer, IssuerKey) ?? last?.Issuer ?? throw CreateMissingOptionError(_issuer, IssuerKey);
+        var issuer = FindOptionOrSetting(_issuer, IssuerKey)
+            ?? last?.Issuer ?? throw CreateMissingOptionError(_issuer, IssuerKey);
         var lastAtIssuer = last?.Issuer == issuer ? last : null;
-        var clientId = FindOptionOrSetting(_clientId, ClientIdKey) ?? lastAtIssuer?.ClientId ?? throw CreateMissingOptionError(_clientId, ClientIdKey);
+        var clientId = FindOptionOrSetting(_clientId, ClientIdKey)
+            ?? lastAtIssuer?.ClientId ?? throw CreateMissingOptionError(_clientId, ClientIdKey);
         var brokers = lastAtIssuer?.Brokers ?? SavedLogin.BrokersIn(session.Server);
         var impliesTls = settings.ImpliesTls(brokers);
         var hasTls = settings.Find("security.protocol")?.ToUpperInvariant() switch
@@ -38,7 +46,8 @@ internal sealed class LoginOptions
             null => last?.HasTls ?? impliesTls,
             "SASL_SSL" when settings.AsksForLogin => true,
             "SASL_PLAINTEXT" when settings.AsksForLogin => false,
-            _ => throw new CommandException("The file of --config needs security.protocol=SASL_SSL, sasl.mechanism=OAUTHBEARER and no other login."),
+            _ => throw new CommandException(
+                "The file of --config needs security.protocol=SASL_SSL, sasl.mechanism=OAUTHBEARER and no other login."),
         };
         var usesIdToken = FindOptionOrSetting(_token, TokenKey) switch
         {
@@ -58,7 +67,8 @@ internal sealed class LoginOptions
 
     public static Uri ParseBrokerAddress(string broker)
     {
-        if (!Uri.TryCreate($"kafka://{broker}", UriKind.Absolute, out var address) || address is not { Port: > 0, PathAndQuery: "/", UserInfo: "" })
+        if (!Uri.TryCreate($"kafka://{broker}", UriKind.Absolute, out var address)
+            || address is not { Port: > 0, PathAndQuery: "/", UserInfo: "" })
         {
             throw new CommandException($"'{broker}' is no broker's address: it takes HOST:PORT.");
         }
@@ -75,7 +85,12 @@ internal sealed class LoginOptions
     private IEnumerable<Uri> ReadServiceUrls(Session session)
     {
         using var connections = _services.Open(session);
-        foreach (var (service, key) in new[] { (Service.Registry, "schema.registry"), (Service.Connect, "connect"), (Service.Sql, "ksql") })
+        foreach (var (service, key) in new[]
+        {
+            (Service.Registry, "schema.registry"),
+            (Service.Connect, "connect"),
+            (Service.Sql, "ksql"),
+        })
         {
             var urls = connections.FindConfiguredUrl(service) ?? session.Settings.Find($"{key}.url");
             urls ??= connections.IsKnown(service) ? service.Address : "";

@@ -3,16 +3,24 @@ using Milena.Operations.Oidc;
 
 namespace Milena.Cli.Logins;
 
-/// <summary>The user's logins, in a file that only the user reads. Failures are <see cref="CommandException"/>s.</summary>
+/// <summary>
+/// The user's logins, in a file that only the user reads. Failures are <see cref="CommandException"/>s.
+/// </summary>
 internal sealed class LoginStore(string path, TimeProvider time)
 {
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(50);
 
-    public static LoginStore OfUser { get; } = new(Path.Combine(UserFiles.DataFolder, "logins.json"), TimeProvider.System);
+    public static LoginStore OfUser { get; } =
+        new(Path.Combine(UserFiles.DataFolder, "logins.json"), TimeProvider.System);
 
     private JsonSerializerOptions JsonOptions => field ??=
-        new(JsonSerializerDefaults.Web) { WriteIndented = true, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true };
+        new(JsonSerializerDefaults.Web)
+        {
+            WriteIndented = true,
+            RespectNullableAnnotations = true,
+            RespectRequiredConstructorParameters = true,
+        };
 
     public SavedLogin? Find(string server) => ReadLogins().Find(login => login.IsFor(server));
 
@@ -20,7 +28,9 @@ internal sealed class LoginStore(string path, TimeProvider time)
 
     /// <summary>Saves a login in place of the earlier ones for its brokers.</summary>
     public Task SaveAsync(SavedLogin login) =>
-        RunUnderFileLockAsync(() => WriteLoginsAsync(ReadLogins().Where(other => !other.Brokers.Intersect(login.Brokers).Any()).Append(login)));
+        RunUnderFileLockAsync(
+            () => WriteLoginsAsync(
+                ReadLogins().Where(other => !other.Brokers.Intersect(login.Brokers).Any()).Append(login)));
 
     /// <returns>The removed logins, with their newest tokens.</returns>
     public async Task<List<SavedLogin>> RemoveAsync(Predicate<SavedLogin> isChosen)
@@ -53,7 +63,9 @@ internal sealed class LoginStore(string path, TimeProvider time)
     private static CommandException CreateLoginEndedError(SavedLogin login, string reason) =>
         new($"The login has ended. {reason} Log in again: milena login --server {login}", ExitCodes.Unreachable);
 
-    private SavedLogin ReloadLogin(SavedLogin login) => ReadLogins().Find(other => other.Id == login.Id) ?? throw CreateLoginEndedError(login, "It was removed or replaced.");
+    private SavedLogin ReloadLogin(SavedLogin login) =>
+        ReadLogins().Find(other => other.Id == login.Id)
+        ?? throw CreateLoginEndedError(login, "It was removed or replaced.");
 
     private async Task RenewTokenAsync(SavedLogin login)
     {
@@ -68,7 +80,8 @@ internal sealed class LoginStore(string path, TimeProvider time)
         SavedLogin renewed;
         try
         {
-            var refreshToken = login.RefreshToken ?? throw CreateLoginEndedError(login, "The identity provider gave no refresh token.");
+            var refreshToken = login.RefreshToken
+                ?? throw CreateLoginEndedError(login, "The identity provider gave no refresh token.");
             renewed = login.With(await login.CreateClient().RefreshAsync(refreshToken).ConfigureAwait(false), now);
         }
         catch (OidcException e) when (e.Error is null && time.GetUtcNow() < login.ExpiresAt)
@@ -85,7 +98,8 @@ internal sealed class LoginStore(string path, TimeProvider time)
             throw CreateLoginEndedError(login, e.Message);
         }
 
-        await WriteLoginsAsync(ReadLogins().Select(other => other.Id == login.Id ? renewed : other)).ConfigureAwait(false);
+        await WriteLoginsAsync(ReadLogins().Select(other => other.Id == login.Id ? renewed : other))
+            .ConfigureAwait(false);
     }
 
     private List<SavedLogin> ReadLogins() => File.Exists(path) ? UserFiles.Read(path, ParseLogins) : [];
@@ -107,7 +121,8 @@ internal sealed class LoginStore(string path, TimeProvider time)
         }
     }
 
-    private Task WriteLoginsAsync(IEnumerable<SavedLogin> logins) => SecretFile.WriteAsync(path, JsonSerializer.Serialize(logins, JsonOptions));
+    private Task WriteLoginsAsync(IEnumerable<SavedLogin> logins) =>
+        SecretFile.WriteAsync(path, JsonSerializer.Serialize(logins, JsonOptions));
 
     /// <summary>Commands take turns, because a provider may end the login when a refresh token is used twice.</summary>
     private async Task RunUnderFileLockAsync(Func<Task> change)

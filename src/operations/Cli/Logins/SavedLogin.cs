@@ -3,17 +3,29 @@ using Milena.Operations.Oidc;
 
 namespace Milena.Cli.Logins;
 
-/// <summary>The result of <c>milena login</c>: tokens, and the only addresses that get them. Its properties are the format of a file.</summary>
+/// <summary>
+/// The result of <c>milena login</c>: tokens, and the only addresses that get them. Its properties are the format of a
+/// file.
+/// </summary>
 /// <param name="Brokers">Each as <c>HOST:PORT</c>.</param>
 /// <param name="HasTls">Whether the brokers get the token only over TLS.</param>
 /// <param name="Services">The base URLs of the HTTP services, each with a final slash.</param>
 /// <param name="Scopes">Null for the default.</param>
 internal sealed record SavedLogin(
-    string[] Brokers, bool HasTls, Uri[] Services, string Issuer, string ClientId, string? ClientSecret, string? Scopes, bool UsesIdToken)
+    string[] Brokers,
+    bool HasTls,
+    Uri[] Services,
+    string Issuer,
+    string ClientId,
+    string? ClientSecret,
+    string? Scopes,
+    bool UsesIdToken)
 {
     private static readonly TimeSpan UnknownLifetime = TimeSpan.FromMinutes(5);
 
-    /// <summary>Stays the same through renewals, so that a connection to a broker never continues as another user.</summary>
+    /// <summary>
+    /// Stays the same through renewals, so that a connection to a broker never continues as another user.
+    /// </summary>
     public Guid Id { get; init; } = Guid.NewGuid();
 
     public string Token { get; init; } = "";
@@ -69,7 +81,9 @@ internal sealed record SavedLogin(
     /// <summary>Without secrets.</summary>
     public override string ToString() => string.Join(',', Brokers);
 
-    /// <summary>A duration instead of an expiry time, because this machine's clock may differ from the provider's.</summary>
+    /// <summary>
+    /// A duration instead of an expiry time, because this machine's clock may differ from the provider's.
+    /// </summary>
     private static TimeSpan GetLifetime(OidcResponse? claims, OidcResponse tokens)
     {
         var expiresAt = claims?.Seconds("exp");

@@ -10,13 +10,24 @@ internal static class MirrorCommands
 {
     public static Command Create() => new("mirror")
     {
-        CreateStartCommand(), MirrorReports.CreateListCommand(), MirrorReports.CreateStatusCommand(), MirrorReports.CreateDrillCommand(), CreateSwitchCommand(), CreateFailbackCommand(), CreatePauseCommand(), CreateResumeCommand(), CreateChangeCommand(), CreateStopCommand(),
+        CreateStartCommand(),
+        MirrorReports.CreateListCommand(),
+        MirrorReports.CreateStatusCommand(),
+        MirrorReports.CreateDrillCommand(),
+        CreateSwitchCommand(),
+        CreateFailbackCommand(),
+        CreatePauseCommand(),
+        CreateResumeCommand(),
+        CreateChangeCommand(),
+        CreateStopCommand(),
     };
 
-    public static IEnumerable<string> CompleteMirrorNames(System.CommandLine.Completions.CompletionContext context) => ClusterNames.QueryNames(
-        context,
-        async (session, cancellation) =>
-            (await session.Admin.DescribeMirrorsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(mirror => mirror.Name));
+    public static IEnumerable<string> CompleteMirrorNames(System.CommandLine.Completions.CompletionContext context) =>
+        ClusterNames.QueryNames(
+            context,
+            async (session, cancellation) =>
+                (await session.Admin.DescribeMirrorsAsync(cancellation: cancellation).ConfigureAwait(false))
+                    .Select(mirror => mirror.Name));
 
     private static ClusterCommand CreateStartCommand()
     {
@@ -28,7 +39,8 @@ internal static class MirrorCommands
             var settings = options.Read(session);
             if (!settings.ContainsKey("bootstrap.servers") || !settings.ContainsKey("topics"))
             {
-                throw new CommandException("Name the source and its topics, such as: --from kafka1:9092 --topics 'orders.*,payments'");
+                throw new CommandException(
+                    "Name the source and its topics, such as: --from kafka1:9092 --topics 'orders.*,payments'");
             }
 
             var mirror = session.Get(name);
@@ -43,7 +55,8 @@ internal static class MirrorCommands
             PrintWarnings(session, options.FindWarnings(session, settings));
             if (!settings.ContainsKey("groups"))
             {
-                PrintWarnings(session, ["Without --groups no offsets are copied, so consumers that move lose their place."]);
+                PrintWarnings(
+                    session, ["Without --groups no offsets are copied, so consumers that move lose their place."]);
             }
 
             session.Output.WriteResult(
@@ -61,7 +74,9 @@ internal static class MirrorCommands
 
     private static string DescribeStart(string mirror, IReadOnlyList<string> topics, bool isDryRun)
     {
-        var matches = topics.Count == 0 ? "No topic of the source matches yet" : $"It takes {FormatTopics(topics, all: isDryRun)}";
+        var matches = topics.Count == 0
+            ? "No topic of the source matches yet"
+            : $"It takes {FormatTopics(topics, all: isDryRun)}";
         if (isDryRun)
         {
             return $"The mirror '{mirror}' can be started. {matches}.";
@@ -81,27 +96,29 @@ internal static class MirrorCommands
             Description = "a setting to remove; may be repeated",
             DefaultValueFactory = _ => [],
         };
-        var command = new ClusterCommand("change", "change what a mirror copies, its rate or its credentials", async session =>
-        {
-            var settings = options.Read(session);
-            var changes = settings.ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
-            foreach (var key in session.Get(unset)!)
+        var command = new ClusterCommand(
+            "change", "change what a mirror copies, its rate or its credentials", async session =>
             {
-                changes[key] = null;
-            }
+                var settings = options.Read(session);
+                var changes = settings.ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
+                foreach (var key in session.Get(unset)!)
+                {
+                    changes[key] = null;
+                }
 
-            if (changes.Count == 0)
-            {
-                throw new CommandException("Name what is to change, such as: --topics 'orders.*,payments'");
-            }
+                if (changes.Count == 0)
+                {
+                    throw new CommandException("Name what is to change, such as: --topics 'orders.*,payments'");
+                }
 
-            await session.Admin.ChangeMirrorAsync(session.Get(name), changes, session.Get(dryRun)).ConfigureAwait(false);
-            PrintWarnings(session, options.FindWarnings(session, settings));
-            var verb = session.Get(dryRun) ? "Would change" : "Changed";
-            session.Output.WriteResult(
-                $"{verb} these settings of the mirror '{session.Get(name)}': {string.Join(", ", changes.Keys)}.",
-                ("mirror", session.Get(name)), ("settings", changes.Keys), ("dry run", session.Get(dryRun)));
-        }, """
+                await session.Admin.ChangeMirrorAsync(session.Get(name), changes, session.Get(dryRun))
+                    .ConfigureAwait(false);
+                PrintWarnings(session, options.FindWarnings(session, settings));
+                var verb = session.Get(dryRun) ? "Would change" : "Changed";
+                session.Output.WriteResult(
+                    $"{verb} these settings of the mirror '{session.Get(name)}': {string.Join(", ", changes.Keys)}.",
+                    ("mirror", session.Get(name)), ("settings", changes.Keys), ("dry run", session.Get(dryRun)));
+            }, """
             New patterns replace the old ones: to add one, repeat the others.
             A topic that is mirrored already stays so, even if it no longer matches. Delete it here to be rid of it.
             """) { name, unset, dryRun };
@@ -115,21 +132,28 @@ internal static class MirrorCommands
         var topics = CreateTopicsArgument();
         var all = CreateAllOption("all topics that follow");
         var dryRun = Options.DryRun();
-        var now = new Option<bool>("--now") { Description = "the source is gone: cut over with the records that are here" };
+        var now = new Option<bool>("--now")
+        {
+            Description = "the source is gone: cut over with the records that are here",
+        };
         var wait = CreateWaitOption();
         return new ClusterCommand("switch", "cut over: make mirrored topics writable in this cluster", async session =>
         {
             var admin = session.Admin;
             var mirror = session.Get(name);
             var timeout = ParseTimeout(session.Get(wait)!);
-            var (names, described) = await SelectTopicsAsync(session, mirror, topics, all, topic => topic.State <= MirrorState.Switched)
+            var (names, described) = await SelectTopicsAsync(
+                session, mirror, topics, all, topic => topic.State <= MirrorState.Switched)
                 .ConfigureAwait(false);
-            await admin.BeginMirrorSwitchAsync(mirror, names, session.Get(now), timeout, validateOnly: true).ConfigureAwait(false);
-            var forcedTopics = described.Topics.Where(topic => session.Get(now) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
+            await admin.BeginMirrorSwitchAsync(mirror, names, session.Get(now), timeout, validateOnly: true)
+                .ConfigureAwait(false);
+            var forcedTopics = described.Topics.Where(
+                topic => session.Get(now) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
                 .ToList();
             if (forcedTopics.Count > 0)
             {
-                var (gaps, warning) = await MirrorDrill.FindGapsAsync(session.Client, mirror, forcedTopics).ConfigureAwait(false);
+                var (gaps, warning) = await MirrorDrill.FindGapsAsync(session.Client, mirror, forcedTopics)
+                    .ConfigureAwait(false);
                 MirrorReports.PrintGaps(session, gaps);
                 if (warning is not null)
                 {
@@ -149,13 +173,15 @@ internal static class MirrorCommands
                     hint = $" To see what consumers would lose or repeat: milena mirror drill {mirror}";
                 }
 
-                session.Output.WriteResult($"Would cut over {FormatTopics(names, all: true)}.{hint}", ("topics", names), ("dry run", true));
+                session.Output.WriteResult(
+                    $"Would cut over {FormatTopics(names, all: true)}.{hint}", ("topics", names), ("dry run", true));
                 return;
             }
 
             try
             {
-                foreach (var topic in await admin.SwitchMirrorAsync(mirror, names, session.Get(now), timeout, session.Stopped).ConfigureAwait(false))
+                foreach (var topic in await admin.SwitchMirrorAsync(
+                    mirror, names, session.Get(now), timeout, session.Stopped).ConfigureAwait(false))
                 {
                     session.Output.WriteResult(
                         $"The topic '{topic.Name}' takes writes here. {topic.Note}".TrimEnd(),
@@ -173,7 +199,9 @@ internal static class MirrorCommands
             }
             catch (OperationCanceledException)
             {
-                throw new CommandException($"The cutover continues in the cluster. To see its end: milena mirror status {mirror}", ExitCodes.Failure);
+                throw new CommandException(
+                    $"The cutover continues in the cluster. To see its end: milena mirror status {mirror}",
+                    ExitCodes.Failure);
             }
         }, """
             Stop the topics' writers at the source first.
@@ -189,47 +217,54 @@ internal static class MirrorCommands
         var topics = CreateTopicsArgument();
         var all = CreateAllOption("all topics that are cut over");
         var dryRun = Options.DryRun();
-        var finish = new Option<bool>("--finish") { Description = "also shut writers out here, and follow the source again once it has all" };
-        var wait = CreateWaitOption();
-        return new ClusterCommand("back", "fail back: send the new records of cut-over topics to the source", async session =>
+        var finish = new Option<bool>("--finish")
         {
-            var mirror = session.Get(name);
-            var finishes = session.Get(finish);
-            var isDryRun = session.Get(dryRun);
-            var timeout = ParseTimeout(session.Get(wait)!);
-            var (names, described) = await SelectTopicsAsync(session, mirror, topics, all, topic => CanFailBack(topic, finishes))
-                .ConfigureAwait(false);
-            WarnIfPaused(session, mirror, described, names);
-            string[] notes = [];
-            try
+            Description = "also shut writers out here, and follow the source again once it has all",
+        };
+        var wait = CreateWaitOption();
+        return new ClusterCommand(
+            "back", "fail back: send the new records of cut-over topics to the source", async session =>
             {
-                if (finishes)
+                var mirror = session.Get(name);
+                var finishes = session.Get(finish);
+                var isDryRun = session.Get(dryRun);
+                var timeout = ParseTimeout(session.Get(wait)!);
+                var (names, described) = await SelectTopicsAsync(
+                    session, mirror, topics, all, topic => CanFailBack(topic, finishes))
+                    .ConfigureAwait(false);
+                WarnIfPaused(session, mirror, described, names);
+                string[] notes = [];
+                try
                 {
-                    var done = await session.Admin.HandBackMirrorTopicsAsync(mirror, names, timeout, isDryRun, session.Stopped).ConfigureAwait(false);
-                    notes = [.. done.Select(topic => topic.Note).OfType<string>().Distinct()];
+                    if (finishes)
+                    {
+                        var done = await session.Admin.HandBackMirrorTopicsAsync(
+                            mirror, names, timeout, isDryRun, session.Stopped).ConfigureAwait(false);
+                        notes = [.. done.Select(topic => topic.Note).OfType<string>().Distinct()];
+                    }
+                    else
+                    {
+                        await session.Admin.ReturnMirrorTopicsAsync(mirror, names, finish: false, isDryRun)
+                            .ConfigureAwait(false);
+                    }
                 }
-                else
+                catch (MirrorRejectedException e)
                 {
-                    await session.Admin.ReturnMirrorTopicsAsync(mirror, names, finish: false, isDryRun).ConfigureAwait(false);
+                    throw new CommandException(e.Message, ExitCodes.Failure);
                 }
-            }
-            catch (MirrorRejectedException e)
-            {
-                throw new CommandException(e.Message, ExitCodes.Failure);
-            }
-            catch (Exception e) when (finishes && e is (TimeoutException or OperationCanceledException))
-            {
-                var reason = e is TimeoutException ? $"{e.Message}\n" : "";
-                throw new CommandException(
-                    $"{reason}The cluster continues. To wait again, repeat the command. "
-                    + "To let writers in here again, repeat it without --finish.",
-                    ExitCodes.Failure);
-            }
+                catch (Exception e) when (finishes && e is (TimeoutException or OperationCanceledException))
+                {
+                    var reason = e is TimeoutException ? $"{e.Message}\n" : "";
+                    throw new CommandException(
+                        $"{reason}The cluster continues. To wait again, repeat the command. "
+                        + "To let writers in here again, repeat it without --finish.",
+                        ExitCodes.Failure);
+                }
 
-            session.Output.WriteResult(
-                DescribeFailback(mirror, names, notes, finishes, isDryRun),
-                ("topics", names), ("notes", notes), ("dry run", isDryRun));
-        }, """
+                session.Output.WriteResult(
+                    DescribeFailback(mirror, names, notes, finishes, isDryRun),
+                    ("topics", names), ("notes", notes), ("dry run", isDryRun));
+            }, """
             This is the only command that has a mirror write to its source.
             With --finish, it waits until the topics follow again, and ends with 1 if they do not.
             Without, it does not wait: 'milena mirror status' shows whether the source takes the records.
@@ -240,21 +275,27 @@ internal static class MirrorCommands
     private static bool CanFailBack(MirrorTopic topic, bool finishes) =>
         topic.State >= MirrorState.Switched || (finishes && topic.State == MirrorState.Following);
 
-    private static void WarnIfPaused(Session session, string mirror, MirrorDescription description, IReadOnlyList<string> topics)
+    private static void WarnIfPaused(
+        Session session, string mirror, MirrorDescription description, IReadOnlyList<string> topics)
     {
         if (description.IsPaused)
         {
             PrintWarnings(session, [$"No records flow while the mirror is paused: milena mirror resume {mirror}"]);
         }
 
-        var paused = description.Topics.Where(topic => topic.IsPaused && topics.Contains(topic.Name)).Select(topic => topic.Name).ToList();
+        var paused = description.Topics.Where(topic => topic.IsPaused && topics.Contains(topic.Name))
+            .Select(topic => topic.Name)
+            .ToList();
         if (paused.Count > 0)
         {
-            PrintWarnings(session, [$"No records of paused topics flow: milena mirror resume {mirror} {string.Join(' ', paused)}"]);
+            PrintWarnings(
+                session,
+                [$"No records of paused topics flow: milena mirror resume {mirror} {string.Join(' ', paused)}"]);
         }
     }
 
-    private static string DescribeFailback(string mirror, IReadOnlyList<string> topics, string[] notes, bool finishes, bool isDryRun)
+    private static string DescribeFailback(
+        string mirror, IReadOnlyList<string> topics, string[] notes, bool finishes, bool isDryRun)
     {
         if (isDryRun)
         {
@@ -265,7 +306,12 @@ internal static class MirrorCommands
 
         if (finishes)
         {
-            return string.Join(' ', [$"The source has all records of {FormatTopics(topics)}. Write there; this cluster follows.", .. notes]);
+            return string.Join(
+                ' ',
+                [
+                    $"The source has all records of {FormatTopics(topics)}. Write there; this cluster follows.",
+                    .. notes,
+                ]);
         }
 
         return $"The mirror will send the new records of {FormatTopics(topics)} to the source. To see whether they arrive: milena mirror status {mirror}";
@@ -277,7 +323,8 @@ internal static class MirrorCommands
         var topics = CreateTopicsArgument();
         return new ClusterCommand("pause", "stop copying for a while: everything, or some topics", async session =>
         {
-            await session.Admin.PauseMirrorAsync(session.Get(name), ReadTopicNames(session, topics)).ConfigureAwait(false);
+            await session.Admin.PauseMirrorAsync(session.Get(name), ReadTopicNames(session, topics))
+                .ConfigureAwait(false);
             ReportPauseChange(session, "Paused", session.Get(name), ReadTopicNames(session, topics));
         }, "Records that the source deletes meanwhile never arrive.") { name, topics };
     }
@@ -288,7 +335,8 @@ internal static class MirrorCommands
         var topics = CreateTopicsArgument();
         return new ClusterCommand("resume", "end a pause, or mirror a deleted topic again", async session =>
         {
-            await session.Admin.ResumeMirrorAsync(session.Get(name), ReadTopicNames(session, topics)).ConfigureAwait(false);
+            await session.Admin.ResumeMirrorAsync(session.Get(name), ReadTopicNames(session, topics))
+                .ConfigureAwait(false);
             ReportPauseChange(session, "Resumed", session.Get(name), ReadTopicNames(session, topics));
         }, "Topics that were paused by name are resumed by name.") { name, topics };
     }
@@ -298,11 +346,15 @@ internal static class MirrorCommands
         var name = CreateNameArgument();
         var dryRun = Options.DryRun();
         var yes = Options.Yes();
-        var delete = new Option<bool>("--delete-topics") { Description = "delete the topics here that are not cut over" };
+        var delete = new Option<bool>("--delete-topics")
+        {
+            Description = "delete the topics here that are not cut over",
+        };
         return new ClusterCommand("stop", "remove a mirror, which makes failback impossible", async session =>
         {
             var mirror = session.Get(name);
-            var deleted = await session.Admin.StopMirrorAsync(mirror, session.Get(delete), validateOnly: true).ConfigureAwait(false);
+            var deleted = await session.Admin.StopMirrorAsync(mirror, session.Get(delete), validateOnly: true)
+                .ConfigureAwait(false);
             // Warn now: once the mirror is gone, nothing reports the records that were left at the source.
             var statuses = await session.Admin.MirrorStatusAsync(mirror).ConfigureAwait(false);
             var divergedTopics = statuses[0].Topics
@@ -319,7 +371,8 @@ internal static class MirrorCommands
                     session.Confirm(yes, "The mirror's warnings end with it.");
                 }
 
-                deleted = await session.Admin.StopMirrorAsync(mirror, deleteTopics: deleted.Count > 0).ConfigureAwait(false);
+                deleted = await session.Admin.StopMirrorAsync(mirror, deleteTopics: deleted.Count > 0)
+                    .ConfigureAwait(false);
             }
 
             session.Output.WriteResult(
@@ -355,7 +408,9 @@ internal static class MirrorCommands
 
         var described = (await session.Admin.DescribeMirrorsAsync(mirror).ConfigureAwait(false))[0];
         var eligibleTopics = described.Topics.Where(isEligible).Select(topic => topic.Name).ToList();
-        var notMirrored = described.Rounds.Where(round => round.Kind == "topics").SelectMany(round => round.Notes).Where(note => note.IsWarning)
+        var notMirrored = described.Rounds.Where(round => round.Kind == "topics")
+            .SelectMany(round => round.Notes)
+            .Where(note => note.IsWarning)
             .Select(note => note.Subject).Except(described.Topics.Select(topic => topic.Name)).ToList();
         if (session.Get(all) && notMirrored.Count > 0)
         {
@@ -369,7 +424,8 @@ internal static class MirrorCommands
 
         if (eligibleTopics.Count == 0)
         {
-            throw new CommandException($"The mirror has no such topics. See: milena mirror status {mirror}", ExitCodes.Failure);
+            throw new CommandException(
+                $"The mirror has no such topics. See: milena mirror status {mirror}", ExitCodes.Failure);
         }
 
         return (eligibleTopics, described);
@@ -423,7 +479,8 @@ internal static class MirrorCommands
         return now - ago;
     }
 
-    private static Argument<string> CreateNameArgument() => new Argument<string>("NAME").Completing(CompleteMirrorNames);
+    private static Argument<string> CreateNameArgument() =>
+        new Argument<string>("NAME").Completing(CompleteMirrorNames);
 
     private static Argument<string[]> CreateTopicsArgument() =>
         new Argument<string[]>("TOPIC") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Topics);

@@ -11,21 +11,28 @@ internal sealed partial class MirrorOptions
 
     private readonly Dictionary<string, Option<string?>> _optionsByKey = new()
     {
-        ["bootstrap.servers"] = CreateTextOption("--from", "HOST:PORT,...", "brokers of the source, as the nodes of this cluster reach them"),
-        ["topics"] = CreateTextOption("--topics", "PATTERNS", "the topics to copy: regular expressions for whole names, with commas in between; '*' for all"),
+        ["bootstrap.servers"] = CreateTextOption(
+            "--from", "HOST:PORT,...", "brokers of the source, as the nodes of this cluster reach them"),
+        ["topics"] = CreateTextOption(
+            "--topics", "PATTERNS",
+            "the topics to copy: regular expressions for whole names, with commas in between; '*' for all"),
         ["topics.exclude"] = CreateTextOption("--exclude-topics", "PATTERNS", "topics to leave out"),
         ["groups"] = CreateTextOption("--groups", "PATTERNS", "the groups whose offsets are copied  (default: none)"),
         ["groups.exclude"] = CreateTextOption("--exclude-groups", "PATTERNS", "groups to leave out"),
         ["schemas.url"] = CreateTextOption("--schemas", "URL", "copy the schemas of this registry"),
         ["connect.url"] = CreateTextOption("--connectors", "URL", "copy the connectors of this worker"),
-        ["sql.service.id"] = CreateTextOption("--sql", "SERVICE_ID", "copy the statements of the ksqlDB servers with this id, such as default_"),
-        ["max.bytes.per.second"] = CreateTextOption("--max-rate", "BYTES", "the maximum bytes of records per second, for the whole mirror"),
+        ["sql.service.id"] = CreateTextOption(
+            "--sql", "SERVICE_ID", "copy the statements of the ksqlDB servers with this id, such as default_"),
+        ["max.bytes.per.second"] = CreateTextOption(
+            "--max-rate", "BYTES", "the maximum bytes of records per second, for the whole mirror"),
     };
 
     private readonly Option<bool> _access = new("--access") { Description = "copy ACLs, quotas and users" };
 
     private readonly Option<string?> _file =
-        CreateTextOption("--source-config", "FILE", "how to authenticate at the source: settings of a Kafka client, in a .properties file");
+        CreateTextOption(
+            "--source-config", "FILE",
+            "how to authenticate at the source: settings of a Kafka client, in a .properties file");
 
     private readonly Option<string[]> _set = Options.Set("any other setting of the mirror; may be repeated");
 
@@ -33,7 +40,8 @@ internal sealed partial class MirrorOptions
 
     private KnownKeys Known => field ??= new(
     [
-        .. _optionsByKey.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers", "client.id", "connect.own.url",
+        .. _optionsByKey.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers",
+        "client.id", "connect.own.url",
         .. ClientKeys.Security,
     ])
     {
@@ -43,9 +51,12 @@ internal sealed partial class MirrorOptions
     /// <summary>The settings that the user has given. Options win over the file.</summary>
     public Dictionary<string, string> Read(Session session)
     {
-        var settings = session.Get(_file) is { } file ? UserFiles.ReadSettings(file, session.Terminal.Errors.WriteLine) : [];
+        var settings = session.Get(_file) is { } file
+            ? UserFiles.ReadSettings(file, session.Terminal.Errors.WriteLine)
+            : [];
         // The nodes read these files, and have other working directories.
-        foreach (var (name, path) in settings.Where(setting => setting.Key.EndsWith(".location", StringComparison.Ordinal)).ToList())
+        foreach (var (name, path) in settings.Where(
+            setting => setting.Key.EndsWith(".location", StringComparison.Ordinal)).ToList())
         {
             settings[name] = File.Exists(path) ? Path.GetFullPath(path) : path;
         }
@@ -89,5 +100,6 @@ internal sealed partial class MirrorOptions
     [GeneratedRegex(@"(?<=(?<!\\)[\w-]|\\\.)\*")]
     private static partial Regex ShellWildcard();
 
-    private static Option<string?> CreateTextOption(string name, string helpName, string description) => new(name) { HelpName = helpName, Description = description };
+    private static Option<string?> CreateTextOption(string name, string helpName, string description) =>
+        new(name) { HelpName = helpName, Description = description };
 }

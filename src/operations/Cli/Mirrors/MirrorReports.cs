@@ -23,20 +23,25 @@ internal static class MirrorReports
         new("may miss records since", gap => gap.Since),
     ];
 
-    public static ClusterCommand CreateListCommand() => new("list", "list the mirrors", async session => session.Output.WriteRows(
-        await session.Admin.MirrorStatusAsync().ConfigureAwait(false),
-        NoMirrorsMessage,
-        new("mirror", mirror => mirror.Name),
-        new("source", mirror => mirror.Source),
-        new("topics", mirror => mirror.Topics.Count),
-        new(GetHealthFieldName(session), mirror => FormatHealth(session, mirror.Health)),
-        new("summary", mirror => mirror.Summary)));
+    public static ClusterCommand CreateListCommand() =>
+        new("list", "list the mirrors", async session => session.Output.WriteRows(
+            await session.Admin.MirrorStatusAsync().ConfigureAwait(false),
+            NoMirrorsMessage,
+            new("mirror", mirror => mirror.Name),
+            new("source", mirror => mirror.Source),
+            new("topics", mirror => mirror.Topics.Count),
+            new(GetHealthFieldName(session), mirror => FormatHealth(session, mirror.Health)),
+            new("summary", mirror => mirror.Summary)));
 
     public static ClusterCommand CreateStatusCommand()
     {
-        var name = new Argument<string?>("NAME") { Arity = ArgumentArity.ZeroOrOne }.Completing(MirrorCommands.CompleteMirrorNames);
+        var name = new Argument<string?>("NAME") { Arity = ArgumentArity.ZeroOrOne }
+            .Completing(MirrorCommands.CompleteMirrorNames);
         var partitions = new Option<bool>("--partitions") { Description = "also show each partition" };
-        var settings = new Option<bool>("--settings") { Description = "also show the mirror's settings, without secrets" };
+        var settings = new Option<bool>("--settings")
+        {
+            Description = "also show the mirror's settings, without secrets",
+        };
         return new ClusterCommand("status", "show each topic's lag, and what is not copied", async session =>
         {
             var mirrors = await session.Admin.MirrorStatusAsync(session.Get(name)).ConfigureAwait(false);
@@ -51,38 +56,49 @@ internal static class MirrorReports
             }
 
             return mirrors.Any(mirror => mirror.Health >= MirrorHealth.Unknown) ? ExitCodes.Failure : ExitCodes.Success;
-        }, "A '-' stands for a number that is not known. Ends with 1 if a mirror's health is 'unknown' or 'failing'.") { name, partitions, settings };
+        }, "A '-' stands for a number that is not known. Ends with 1 if a mirror's health is 'unknown' or 'failing'.")
+        {
+            name,
+            partitions,
+            settings,
+        };
     }
 
     public static ClusterCommand CreateDrillCommand()
     {
         var name = new Argument<string>("NAME").Completing(MirrorCommands.CompleteMirrorNames);
-        return new ClusterCommand("drill", "show what a cutover with --now would lose or repeat; changes nothing", async session =>
-        {
-            var drill = await MirrorDrill.RunAsync(session.Client, session.Get(name), session.Stopped).ConfigureAwait(false);
-            if (drill.Partitions.Count == 0)
+        return new ClusterCommand(
+            "drill", "show what a cutover with --now would lose or repeat; changes nothing", async session =>
             {
-                // Sums of 0 would read as a drill that has passed.
-                throw new CommandException(
-                    $"No topic follows the source, so no cutover is left. See: milena mirror status {session.Get(name)}", ExitCodes.Failure);
-            }
+                var drill = await MirrorDrill.RunAsync(session.Client, session.Get(name), session.Stopped)
+                    .ConfigureAwait(false);
+                if (drill.Partitions.Count == 0)
+                {
+                    // Sums of 0 would read as a drill that has passed.
+                    throw new CommandException(
+                        $"No topic follows the source, so no cutover is left. See: milena mirror status {session.Get(name)}",
+                        ExitCodes.Failure);
+                }
 
-            session.Output.WriteDetails(
-                ("mirror", session.Get(name)),
-                ("records known to be missing", drill.Partitions.Sum(gap => gap.Missing)),
-                ("records known to repeat", drill.Positions.Sum(position => position.Repeated?.Last + 1 - position.Repeated?.First)),
-                ("partitions", new Table<MirrorGap>(drill.Partitions, GapColumns)),
-                ("positions", CreatePositionsTable(drill)),
-                ("notes", CreateNotesTable(drill.Notes)),
-                ("unknown", new Table<string>(drill.Unknown, new Column<string>("not known", text => text))),
-                ("next steps", new Table<string>(drill.NextSteps, new Column<string>("after the cutover", text => text))));
-        }, """
+                session.Output.WriteDetails(
+                    ("mirror", session.Get(name)),
+                    ("records known to be missing", drill.Partitions.Sum(gap => gap.Missing)),
+                    ("records known to repeat",
+                        drill.Positions.Sum(position => position.Repeated?.Last + 1 - position.Repeated?.First)),
+                    ("partitions", new Table<MirrorGap>(drill.Partitions, GapColumns)),
+                    ("positions", CreatePositionsTable(drill)),
+                    ("notes", CreateNotesTable(drill.Notes)),
+                    ("unknown", new Table<string>(drill.Unknown, new Column<string>("not known", text => text))),
+                    ("next steps",
+                        new Table<string>(drill.NextSteps, new Column<string>("after the cutover", text => text))));
+            }, """
             It covers all topics that are not cut over, and ends with 1 if there are none. Ranges of offsets include both ends.
             Groups, sink connectors and queries have a row for each partition. Source connectors and queries with state have a note.
             """) { name };
     }
 
-    public static void PrintGaps(Session session, IReadOnlyList<MirrorGap> gaps) => session.Output.WriteRows(gaps, "", GapColumns);
+    public static void PrintGaps(Session session, IReadOnlyList<MirrorGap> gaps) =>
+        session.Output.WriteRows(gaps, "", GapColumns);
 
     private static void PrintStatus(Session session, MirrorStatus mirror, bool withPartitions, bool withSettings)
     {
@@ -131,7 +147,8 @@ internal static class MirrorReports
         new("seconds behind", topic => topic.TimeBehind?.TotalSeconds),
         new("note", topic => topic.Problem));
 
-    private static Table<(string Topic, int Index, MirrorPartition? Known)> CreatePartitionsTable(Session session, MirrorStatus mirror) => new(
+    private static Table<(string Topic, int Index, MirrorPartition? Known)> CreatePartitionsTable(
+        Session session, MirrorStatus mirror) => new(
         from topic in mirror.Description.Topics
         where topic.State < MirrorState.Switched
         let known = topic.Partitions.ToDictionary(partition => partition.Partition)
@@ -141,7 +158,8 @@ internal static class MirrorReports
         new("partition", entry => entry.Index),
         new("end", entry => entry.Known?.EndOffset),
         new("source end", entry => entry.Known?.SourceEndOffset),
-        new(session.Output.TextOrJson("seconds since response", json: "seconds since answer"), entry => entry.Known?.HeardAgo?.TotalSeconds),
+        new(session.Output.TextOrJson("seconds since response", json: "seconds since answer"), entry =>
+            entry.Known?.HeardAgo?.TotalSeconds),
         new("error", entry => entry.Known is null ? "No leader reports on it." : entry.Known.Error));
 
     private static Table<MirrorRound> CreateRoundsTable(MirrorStatus mirror) => new(
@@ -156,7 +174,8 @@ internal static class MirrorReports
         where !mirror.Topics.Any(topic => topic.Name == note.Subject && topic.Problem == note.Text)
         select (round.Kind, note));
 
-    private static Table<(string Kind, MirrorNote Note)> CreateNotesTable(IEnumerable<(string Kind, MirrorNote Note)> notes) => new(
+    private static Table<(string Kind, MirrorNote Note)> CreateNotesTable(
+        IEnumerable<(string Kind, MirrorNote Note)> notes) => new(
         notes,
         new("kind", entry => entry.Kind),
         new("about", entry => entry.Note.Subject),

@@ -11,7 +11,15 @@ namespace Milena.Cli.Partitions;
 internal static class PartitionCommands
 {
     public static Command Create() =>
-        new("partition") { Reassignments.CreateReassignCommand(), Reassignments.CreateMovesCommand(), Reassignments.CreateCancelCommand(), CreateElectCommand(), CreateDirectoriesCommand(), CreateMoveCommand() };
+        new("partition")
+        {
+            Reassignments.CreateReassignCommand(),
+            Reassignments.CreateMovesCommand(),
+            Reassignments.CreateCancelCommand(),
+            CreateElectCommand(),
+            CreateDirectoriesCommand(),
+            CreateMoveCommand(),
+        };
 
     /// <summary>The argument for <see cref="PartitionText.FindAsync"/>.</summary>
     internal static Argument<string[]> CreatePartitionsArgument(ArgumentArity arity) =>
@@ -56,16 +64,22 @@ internal static class PartitionCommands
 
     private static ClusterCommand CreateDirectoriesCommand()
     {
-        var brokers = new Argument<int[]>("BROKER") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Brokers);
+        var brokers = new Argument<int[]>("BROKER") { Arity = ArgumentArity.ZeroOrMore }
+            .Completing(ClusterNames.Brokers);
         return new ClusterCommand("directories", "show the log directories of brokers", async session =>
         {
-            var health = new ClusterHealth(await session.Health.ReadDirectoriesAsync(session.Get(brokers) ?? []).ConfigureAwait(false));
+            var health = new ClusterHealth(
+                await session.Health.ReadDirectoriesAsync(session.Get(brokers) ?? []).ConfigureAwait(false));
             var unfencedBrokers = health.Facts.Brokers.Where(broker => !broker.IsFenced).ToList();
-            var brokerIds = session.Get(brokers) is { Length: > 0 } namedIds ? namedIds : [.. unfencedBrokers.Select(broker => broker.Id)];
+            var brokerIds = session.Get(brokers) is { Length: > 0 } namedIds
+                ? namedIds
+                : [.. unfencedBrokers.Select(broker => broker.Id)];
             var cordoned = session.Output.TextOrJson("cordoned", json: "takes nothing new");
             var future = session.Output.TextOrJson("future replicas", json: "arriving");
             session.Output.WriteRows(
-                unfencedBrokers.SelectMany(broker => broker.Directories.Select(directory => (Broker: broker.Id, Directory: directory))).ToList(),
+                unfencedBrokers.SelectMany(
+                    broker =>
+                        broker.Directories.Select(directory => (Broker: broker.Id, Directory: directory))).ToList(),
                 "The brokers have no log directories.",
                 new("broker", entry => entry.Broker),
                 new("directory", entry => entry.Directory.Path),
@@ -92,9 +106,12 @@ internal static class PartitionCommands
         switch (broker)
         {
             case null:
-                throw new CommandException($"The log directories of broker {id} are unknown: it is not in the cluster now.", ExitCodes.Failure);
+                throw new CommandException(
+                    $"The log directories of broker {id} are unknown: it is not in the cluster now.",
+                    ExitCodes.Failure);
             case { IsSilent: true }:
-                throw new CommandException($"The log directories of broker {id} are unknown: it does not respond.", ExitCodes.Unreachable);
+                throw new CommandException(
+                    $"The log directories of broker {id} are unknown: it does not respond.", ExitCodes.Unreachable);
             case { DirectoriesError: { } error }:
                 throw error;
         }
@@ -115,21 +132,27 @@ internal static class PartitionCommands
             Required = true,
             Description = "one of the broker's log directories, by its absolute path"
         };
-        return new ClusterCommand("move", "move partitions to another log directory of the same broker", async session =>
-        {
-            var partitions = await PartitionText.FindAsync(session.Admin, session.Get(selection)).ConfigureAwait(false);
-            var targetDirectories = partitions.Where(partition => partition.Value.Replicas.Contains(session.Get(broker)))
-                .ToDictionary(partition => new Replica(partition.Key, session.Get(broker)), _ => session.Get(to)!);
-            if (targetDirectories.Count == 0)
+        return new ClusterCommand(
+            "move", "move partitions to another log directory of the same broker", async session =>
             {
-                throw new CommandException($"Broker {session.Get(broker)} has no copy of these partitions.", ExitCodes.Failure);
-            }
+                var partitions =
+                    await PartitionText.FindAsync(session.Admin, session.Get(selection)).ConfigureAwait(false);
+                var targetDirectories = partitions.Where(
+                    partition => partition.Value.Replicas.Contains(session.Get(broker)))
+                    .ToDictionary(partition => new Replica(partition.Key, session.Get(broker)), _ => session.Get(to)!);
+                if (targetDirectories.Count == 0)
+                {
+                    throw new CommandException(
+                        $"Broker {session.Get(broker)} has no copy of these partitions.", ExitCodes.Failure);
+                }
 
-            (await session.Admin.MoveReplicasAsync(targetDirectories).ConfigureAwait(false)).ThrowIfFailed();
-            session.Output.WriteResult(
-                $"Broker {session.Get(broker)} moves {ErrorText.Count(targetDirectories.Count, "partition")} to {session.Get(to)}. "
-                    + "'milena partition directories' shows those that still arrive.",
-                ("broker", session.Get(broker)), ("directory", session.Get(to)), ("partitions", targetDirectories.Count));
-        }) { selection, broker, to };
+                (await session.Admin.MoveReplicasAsync(targetDirectories).ConfigureAwait(false)).ThrowIfFailed();
+                session.Output.WriteResult(
+                    $"Broker {session.Get(broker)} moves {ErrorText.Count(targetDirectories.Count, "partition")} to {session.Get(to)}. "
+                        + "'milena partition directories' shows those that still arrive.",
+                    ("broker", session.Get(broker)),
+                    ("directory", session.Get(to)),
+                    ("partitions", targetDirectories.Count));
+            }) { selection, broker, to };
     }
 }

@@ -34,10 +34,12 @@ internal static class PartitionText
     /// <summary>The partitions that the texts name, with their descriptions.</summary>
     /// <exception cref="ClientException">There is no such topic.</exception>
     /// <exception cref="CommandException">There is no such partition.</exception>
-    public static async Task<IReadOnlyDictionary<TopicPartition, PartitionDescription>> FindAsync(AdminClient admin, IEnumerable<string> texts)
+    public static async Task<IReadOnlyDictionary<TopicPartition, PartitionDescription>> FindAsync(
+        AdminClient admin, IEnumerable<string> texts)
     {
         var scopes = texts.Select(Parse).ToList();
-        var topics = await admin.DescribeTopicsAsync(scopes.Select(scope => scope.Topic).Distinct()).ConfigureAwait(false);
+        var topics =
+            await admin.DescribeTopicsAsync(scopes.Select(scope => scope.Topic).Distinct()).ConfigureAwait(false);
         topics.ThrowIfFailed();
         var found = new Dictionary<TopicPartition, PartitionDescription>();
         foreach (var (topic, numbers) in scopes)
@@ -48,7 +50,8 @@ internal static class PartitionText
                 if (!partitionsByNumber.TryGetValue(number, out var partition))
                 {
                     throw new CommandException(
-                        $"The topic '{topic}' has no partition {number}: its last one is {partitionsByNumber.Keys.Max()}.", ExitCodes.Failure);
+                        $"The topic '{topic}' has no partition {number}: its last one is {partitionsByNumber.Keys.Max()}.",
+                        ExitCodes.Failure);
                 }
 
                 found[new TopicPartition(topic, number)] = partition;

@@ -34,7 +34,9 @@ internal static class Reassignments
             var racksByBroker = await SelectBrokersWithRacksAsync(session, session.Get(to)).ConfigureAwait(false);
             var plan = PlanReassignment(currentReplicas, racksByBroker, session.Get(replicas));
             session.Output.WriteRows(
-                plan.OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal).ThenBy(pair => pair.Key.Partition).ToList(),
+                plan.OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal)
+                    .ThenBy(pair => pair.Key.Partition)
+                    .ToList(),
                 "Nothing has to move.",
                 new("topic", pair => pair.Key.Topic),
                 new("partition", pair => pair.Key.Partition),
@@ -56,43 +58,55 @@ internal static class Reassignments
             {
                 session.Output.WriteResult("They move now. To see how far they are: milena partition moves");
             }
-        }, "Each broker gets its share, and as few copies move as that allows.") { selection, to, replicas, dryRun, wait };
+        }, "Each broker gets its share, and as few copies move as that allows.")
+        {
+            selection,
+            to,
+            replicas,
+            dryRun,
+            wait,
+        };
     }
 
-    public static ClusterCommand CreateMovesCommand() => new("moves", "list partitions that move to other brokers", async session =>
-        session.Output.WriteRows(
-            (await session.Admin.ListReassignmentsAsync().ConfigureAwait(false)).ToList(),
-            "No partition moves.",
-            new("topic", pair => pair.Key.Topic),
-            new("partition", pair => pair.Key.Partition),
-            new("replicas", pair => pair.Value.Replicas),
-            new("adding", pair => pair.Value.Adding),
-            new("removing", pair => pair.Value.Removing)));
+    public static ClusterCommand CreateMovesCommand() =>
+        new("moves", "list partitions that move to other brokers", async session =>
+            session.Output.WriteRows(
+                (await session.Admin.ListReassignmentsAsync().ConfigureAwait(false)).ToList(),
+                "No partition moves.",
+                new("topic", pair => pair.Key.Topic),
+                new("partition", pair => pair.Key.Partition),
+                new("replicas", pair => pair.Value.Replicas),
+                new("adding", pair => pair.Value.Adding),
+                new("removing", pair => pair.Value.Removing)));
 
     public static ClusterCommand CreateCancelCommand()
     {
         var selection = PartitionCommands.CreatePartitionsArgument(ArgumentArity.ZeroOrMore);
-        return new ClusterCommand("cancel", "have partitions stay where they are, though they began to move", async session =>
-        {
-            var names = session.Get(selection);
-            List<TopicPartition>? partitions = null;
-            if (names.Length > 0)
+        return new ClusterCommand(
+            "cancel", "have partitions stay where they are, though they began to move", async session =>
             {
-                var descriptions = await PartitionText.FindAsync(session.Admin, names).ConfigureAwait(false);
-                partitions = descriptions.Keys.ToList();
-            }
+                var names = session.Get(selection);
+                List<TopicPartition>? partitions = null;
+                if (names.Length > 0)
+                {
+                    var descriptions = await PartitionText.FindAsync(session.Admin, names).ConfigureAwait(false);
+                    partitions = descriptions.Keys.ToList();
+                }
 
-            var moving = await session.Admin.ListReassignmentsAsync(partitions).ConfigureAwait(false);
-            if (moving.Count > 0)
-            {
-                // A null list of replicas cancels a reassignment.
-                var cancellations = moving.Keys.ToDictionary(partition => partition, _ => (IReadOnlyList<int>?)null);
-                var result = await session.Admin.ReassignPartitionsAsync(cancellations).ConfigureAwait(false);
-                result.ThrowIfFailed();
-            }
+                var moving = await session.Admin.ListReassignmentsAsync(partitions).ConfigureAwait(false);
+                if (moving.Count > 0)
+                {
+                    // A null list of replicas cancels a reassignment.
+                    var cancellations = moving.Keys.ToDictionary(
+                        partition => partition, _ => (IReadOnlyList<int>?)null);
+                    var result = await session.Admin.ReassignPartitionsAsync(cancellations).ConfigureAwait(false);
+                    result.ThrowIfFailed();
+                }
 
-            session.Output.WriteResult($"Cancelled the moves of {ErrorText.Count(moving.Count, "partition")}.", ("cancelled", moving.Count));
-        }, "Without names: all that move.") { selection };
+                session.Output.WriteResult(
+                    $"Cancelled the moves of {ErrorText.Count(moving.Count, "partition")}.",
+                    ("cancelled", moving.Count));
+            }, "Without names: all that move.") { selection };
     }
 
     private static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> PlanReassignment(
@@ -114,7 +128,8 @@ internal static class Reassignments
     private static async Task<Dictionary<int, string?>> SelectBrokersWithRacksAsync(Session session, string? brokerIds)
     {
         var liveBrokers =
-            (await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.ToDictionary(broker => broker.Id, broker => broker.Rack);
+            (await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.ToDictionary(
+                broker => broker.Id, broker => broker.Rack);
         if (brokerIds is null)
         {
             return liveBrokers;
@@ -123,9 +138,11 @@ internal static class Reassignments
         var selectedBrokers = new Dictionary<int, string?>();
         foreach (var text in brokerIds.Split(',', StringSplitOptions.TrimEntries))
         {
-            if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !liveBrokers.TryGetValue(id, out var rack))
+            if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                || !liveBrokers.TryGetValue(id, out var rack))
             {
-                throw new CommandException($"There is no broker '{text}' that responds. 'milena cluster brokers' shows them.");
+                throw new CommandException(
+                    $"There is no broker '{text}' that responds. 'milena cluster brokers' shows them.");
             }
 
             selectedBrokers[id] = rack;
@@ -137,7 +154,8 @@ internal static class Reassignments
     private static async Task WaitForReassignmentsAsync(Session session, List<TopicPartition> partitions)
     {
         using var progress = session.Progress("Moving", partitions.Count);
-        while (await session.Admin.ListReassignmentsAsync(partitions, session.Stopped).ConfigureAwait(false) is { Count: > 0 } moving)
+        while (await session.Admin.ListReassignmentsAsync(partitions, session.Stopped).ConfigureAwait(false)
+            is { Count: > 0 } moving)
         {
             progress.Report(partitions.Count - moving.Count);
             await Task.Delay(PollInterval, session.Stopped).ConfigureAwait(false);

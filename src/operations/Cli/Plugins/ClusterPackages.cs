@@ -4,7 +4,9 @@ using Milena.Operations.Connectors;
 
 namespace Milena.Cli.Plugins;
 
-/// <summary>What the commands for plug-ins do with <c>--worker</c>: they ask a node, which acts for its whole cluster.</summary>
+/// <summary>
+/// What the commands for plug-ins do with <c>--worker</c>: they ask a node, which acts for its whole cluster.
+/// </summary>
 internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) : IDisposable
 {
     public const string Option = "--worker";
@@ -28,11 +30,13 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
         string[] localOptions = ["--source", "--plugins", "--data"];
         if (Array.Find(localOptions, option => options.Find(option) is not null) is { } conflictingOption)
         {
-            throw new CommandException($"{conflictingOption} does not go with {Option}: the node's own settings name its feeds and folders.");
+            throw new CommandException(
+                $"{conflictingOption} does not go with {Option}: the node's own settings name its feeds and folders.");
         }
 
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
-        return new ClusterPackages(new ServiceClient(Service.Connect, options.Get(Option), terminal, settings, Timeout), terminal);
+        return new ClusterPackages(
+            new ServiceClient(Service.Connect, options.Get(Option), terminal, settings, Timeout), terminal);
     }
 
     public async Task<int> InstallAsync(string id, string? version)
@@ -44,10 +48,12 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
 
     public async Task<int> RemoveAsync(string id, string? version)
     {
-        var response = JsonNode.Parse(await worker.RequestAsync(HttpMethod.Delete, PluginPackages.PathOf(id, version)))!;
+        var response =
+            JsonNode.Parse(await worker.RequestAsync(HttpMethod.Delete, PluginPackages.PathOf(id, version)))!;
         foreach (var removed in response["removed"]!.AsArray())
         {
-            await terminal.Output.WriteLineAsync(SafeText.Line($"{response["id"]} {removed} is removed from the cluster"));
+            await terminal.Output.WriteLineAsync(
+                SafeText.Line($"{response["id"]} {removed} is removed from the cluster"));
         }
 
         return ExitCodes.Success;
@@ -69,7 +75,8 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
     /// <summary>Prints the problems that the worker names.</summary>
     public async Task<PluginPackages> FindAsync(bool withFeeds)
     {
-        var catalog = PluginPackages.Of(await worker.RequestJsonAsync($"connector-packages?feeds={(withFeeds ? "true" : "false")}"));
+        var catalog = PluginPackages.Of(
+            await worker.RequestJsonAsync($"connector-packages?feeds={(withFeeds ? "true" : "false")}"));
         foreach (var problem in catalog.Problems)
         {
             await terminal.Errors.WriteLineAsync($"milena: {SafeText.Line(problem)}");
@@ -100,7 +107,8 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
             [
                 $"{package.Id} {package.Version} is installed {DescribeInstallation(package)}",
                 .. package.Classes.Select(plugin => $"  {plugin.Kind} {plugin.Class}"),
-                .. package.Nodes.Where(node => node.Problem is not null).Select(node => $"  cannot be used on node {node.Id}: {node.Problem}"),
+                .. package.Nodes.Where(node => node.Problem is not null)
+                    .Select(node => $"  cannot be used on node {node.Id}: {node.Problem}"),
             ];
             foreach (var line in lines)
             {
@@ -108,6 +116,8 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
             }
         }
 
-        return packages.Exists(package => package.Nodes.Any(node => node.Problem is not null)) ? ExitCodes.Failure : ExitCodes.Success;
+        return packages.Exists(package => package.Nodes.Any(node => node.Problem is not null))
+            ? ExitCodes.Failure
+            : ExitCodes.Success;
     }
 }

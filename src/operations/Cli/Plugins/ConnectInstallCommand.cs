@@ -35,7 +35,8 @@ public sealed class ConnectInstallCommand(PluginHost host) : ConnectCommand(host
 
         var installer = new PluginInstaller(GetPluginPath(options)[0]);
         using var hub = new PluginHub(options.All(Source));
-        var installed = await hub.InstallAsync(id, version, installer, BuiltInPackages.Provided, PluginFolder.FindProblem);
+        var installed =
+            await hub.InstallAsync(id, version, installer, BuiltInPackages.Provided, PluginFolder.FindProblem);
         var folder = PluginFolder.Load(installed.Folder);
         if (folder.Plugins.Count == 0)
         {
@@ -45,7 +46,8 @@ public sealed class ConnectInstallCommand(PluginHost host) : ConnectCommand(host
                     + $"{folder.Problem ?? "it has no connector, transform or converter with a constructor without arguments"}.");
         }
 
-        await terminal.Output.WriteLineAsync($"{installed.Package.Id} {installed.Package.Version} is installed in {installed.Folder}");
+        await terminal.Output.WriteLineAsync(
+            $"{installed.Package.Id} {installed.Package.Version} is installed in {installed.Folder}");
         foreach (var line in ConnectListCommand.Describe(folder))
         {
             await terminal.Output.WriteLineAsync($"  {line}");

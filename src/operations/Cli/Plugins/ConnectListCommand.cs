@@ -40,11 +40,14 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
         }
 
         var paths = GetPluginPath(options);
-        var packages = paths.SelectMany(path => new PluginInstaller(path).List()).ToDictionary(plugin => plugin.Folder, plugin => plugin.Package);
+        var packages = paths.SelectMany(path => new PluginInstaller(path).List())
+            .ToDictionary(plugin => plugin.Folder, plugin => plugin.Package);
         var folders = new PluginCatalog([], paths).Folders;
         foreach (var folder in folders)
         {
-            var title = packages.TryGetValue(folder.Path, out var package) ? $"{package.Id} {package.Version}" : folder.Path;
+            var title = packages.TryGetValue(folder.Path, out var package)
+                ? $"{package.Id} {package.Version}"
+                : folder.Path;
             await terminal.Output.WriteLineAsync(title);
             foreach (var line in Describe(folder))
             {
@@ -54,7 +57,8 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
 
         if (folders.Count == 0)
         {
-            await terminal.Errors.WriteLineAsync($"milena: Nothing is installed in {string.Join(", ", paths)}. Try: milena connect search");
+            await terminal.Errors.WriteLineAsync(
+                $"milena: Nothing is installed in {string.Join(", ", paths)}. Try: milena connect search");
         }
 
         return folders.Any(folder => folder.Problem is not null) ? ExitCodes.Failure : ExitCodes.Success;

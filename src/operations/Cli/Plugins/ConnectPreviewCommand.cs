@@ -43,8 +43,10 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
         }
 
         using var logs = Host.OpenLogs();
-        var plugins = new PluginCatalog([.. Host.BuiltIn()], GetPluginPath(options), logs.CreateLogger("Milena.Connect"));
-        await using var preview = new ConnectorPreview(settings.ToJsonString(), plugins, sentence => terminal.Errors.WriteLine(sentence), logs);
+        var plugins =
+            new PluginCatalog([.. Host.BuiltIn()], GetPluginPath(options), logs.CreateLogger("Milena.Connect"));
+        await using var preview = new ConnectorPreview(
+            settings.ToJsonString(), plugins, sentence => terminal.Errors.WriteLine(sentence), logs);
         if (await preview.FindProblemsAsync(CancellationToken.None) is { Count: > 0 } problems)
         {
             throw new ConfigException($"{file} is refused: {string.Join(Environment.NewLine + "  ", problems)}");

@@ -56,7 +56,9 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
             using var hub = new PluginHub(options.All(Source));
             var (packages, problems) = await hub.FindAsync();
             found.AddRange(
-                packages.Where(package => MatchesSearch(package, "") && !found.Exists(known => known.Id == package.Id && known.Version == package.Version)));
+                packages.Where(
+                    package => MatchesSearch(package, "")
+                        && !found.Exists(known => known.Id == package.Id && known.Version == package.Version)));
             foreach (var problem in problems)
             {
                 await terminal.Errors.WriteLineAsync($"milena: {problem.Message}");
@@ -95,7 +97,8 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
     {
         var nameWidth = packages.Max(package => package.Id.Length);
         var versionWidth = packages.Max(package => package.Version.Length);
-        var sorted = packages.OrderBy(package => package.Support).ThenBy(package => package.Id, StringComparer.OrdinalIgnoreCase);
+        var sorted = packages.OrderBy(package => package.Support)
+            .ThenBy(package => package.Id, StringComparer.OrdinalIgnoreCase);
         foreach (var package in sorted)
         {
             var level = package.Support == SupportLevel.BuiltIn ? "built in" : Community;
@@ -110,7 +113,8 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
     {
         if (options.Find(name) is { } given && !choices.Contains(given))
         {
-            throw new CommandException($"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.{Hints.For(given, choices)}");
+            throw new CommandException(
+                $"'{given}' is no value for {name}: it takes {string.Join(", ", choices)}.{Hints.For(given, choices)}");
         }
 
         return options.Find(name);

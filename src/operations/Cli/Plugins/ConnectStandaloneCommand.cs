@@ -10,8 +10,12 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Cli.Plugins;
 
-/// <summary>Runs a worker without a group and without topics of its own, from the files of Kafka's <c>connect-standalone</c>.</summary>
-/// <param name="openAllLogs">Creates logs that write every level. The worker filters them, because users change its levels while it runs.</param>
+/// <summary>
+/// Runs a worker without a group and without topics of its own, from the files of Kafka's <c>connect-standalone</c>.
+/// </summary>
+/// <param name="openAllLogs">
+/// Creates logs that write every level. The worker filters them, because users change its levels while it runs.
+/// </param>
 public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactory> openAllLogs) : ConnectCommand(host)
 {
     /// <summary>The command ends the actor system itself, after the tasks have stored their offsets.</summary>
@@ -50,13 +54,21 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         }
 
         var worker = WorkerFile.Read(options.Words[0], terminal.Errors.WriteLine);
-        var connectors = options.Words.Skip(1).Select(file => (file, ConnectorFile.ReadRequest(file, terminal.Errors.WriteLine))).ToList();
+        var connectors = options.Words.Skip(1)
+            .Select(file => (file, ConnectorFile.ReadRequest(file, terminal.Errors.WriteLine)))
+            .ToList();
         // Kafka's plugin.path may name single JAR files.
-        var folders = Host.ListOf(options.Find(Plugins) ?? worker.Options.Settings.GetValueOrDefault("plugin.path") ?? "")
+        var folders = Host.ListOf(
+            options.Find(Plugins) ?? worker.Options.Settings.GetValueOrDefault("plugin.path") ?? "")
             .Where(path => !File.Exists(path));
         worker = worker with
         {
-            Options = worker.Options with { Plugins = Host.BuiltIn(), PluginPath = [.. folders], LogLevel = LogLevel.Information }
+            Options = worker.Options with
+            {
+                Plugins = Host.BuiltIn(),
+                PluginPath = [.. folders],
+                LogLevel = LogLevel.Information,
+            }
         };
 
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
@@ -72,7 +84,11 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         }
     }
 
-    private async Task RunWorkerAsync(WorkerFile worker, List<(string File, JsonElement Request)> connectors, Terminal terminal, CancellationToken stopping)
+    private async Task RunWorkerAsync(
+        WorkerFile worker,
+        List<(string File, JsonElement Request)> connectors,
+        Terminal terminal,
+        CancellationToken stopping)
     {
         using var logs = openAllLogs();
         using var clientLogs = Host.OpenLogs();
@@ -132,7 +148,8 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         }
     }
 
-    private static async Task CreateConnectorAsync(ConnectServer server, string file, JsonElement request, CancellationToken stopping)
+    private static async Task CreateConnectorAsync(
+        ConnectServer server, string file, JsonElement request, CancellationToken stopping)
     {
         try
         {

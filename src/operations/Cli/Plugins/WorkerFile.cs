@@ -7,7 +7,9 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Cli.Plugins;
 
-/// <summary>The properties of Kafka's standalone worker, split into what the worker, its client and its REST interface need.</summary>
+/// <summary>
+/// The properties of Kafka's standalone worker, split into what the worker, its client and its REST interface need.
+/// </summary>
 /// <param name="Client">The cluster and the login.</param>
 internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings Client, IPEndPoint Listen)
 {
@@ -18,21 +20,28 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
     /// <summary>They guard the REST interface of Kafka's worker. Ignoring them would leave it open.</summary>
     private static readonly string[] RestSecuritySettings = ["rest.extension.classes", "admin.listeners"];
 
-    /// <exception cref="CommandException">The file cannot be read, or a setting is missing or not supported.</exception>
+    /// <exception cref="CommandException">
+    /// The file cannot be read, or a setting is missing or not supported.
+    /// </exception>
     public static WorkerFile Read(string file, Action<string> tell)
     {
         try
         {
             var options = ConnectOptions.OfStandalone(
-                UserFiles.ReadSettings(file, tell).ToDictionary(setting => setting.Key, setting => (string?)setting.Value.Trim()), tell);
+                UserFiles.ReadSettings(file, tell)
+                    .ToDictionary(setting => setting.Key, setting => (string?)setting.Value.Trim()),
+                tell);
             var settings = options.Settings.ToDictionary();
-            if (Array.Find(RestSecuritySettings, name => !string.IsNullOrEmpty(settings.GetValueOrDefault(name))) is { } unsupportedSetting)
+            if (Array.Find(RestSecuritySettings, name => !string.IsNullOrEmpty(settings.GetValueOrDefault(name)))
+                is { } unsupportedSetting)
             {
-                throw new ConfigException($"{unsupportedSetting} is not supported. Remove it, and let the worker listen on 127.0.0.1.");
+                throw new ConfigException(
+                    $"{unsupportedSetting} is not supported. Remove it, and let the worker listen on 127.0.0.1.");
             }
 
             var client = new ClientSettings(ExtractConnectionSettings(settings));
-            return new WorkerFile(options with { Settings = settings }, client, ParseListener(settings.GetValueOrDefault("listeners")));
+            return new WorkerFile(
+                options with { Settings = settings }, client, ParseListener(settings.GetValueOrDefault("listeners")));
         }
         catch (ConfigException e)
         {
@@ -40,13 +49,17 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
         }
     }
 
-    /// <summary>Removes the settings of the cluster and the login. Kafka's files repeat them for each client, and here all share one.</summary>
+    /// <summary>
+    /// Removes the settings of the cluster and the login. Kafka's files repeat them for each client, and here all share
+    /// one.
+    /// </summary>
     private static Dictionary<string, string> ExtractConnectionSettings(Dictionary<string, string?> settings)
     {
         var connectionSettings = new Dictionary<string, string>();
         foreach (var prefix in ClientPrefixes)
         {
-            foreach (var (key, value) in settings.Where(setting => setting.Key.StartsWith(prefix, StringComparison.Ordinal)).ToList())
+            foreach (var (key, value) in settings.Where(
+                setting => setting.Key.StartsWith(prefix, StringComparison.Ordinal)).ToList())
             {
                 var name = key[prefix.Length..];
                 if (!LoginName().IsMatch(name) || value is null)
@@ -56,7 +69,8 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
 
                 if (!connectionSettings.TryAdd(name, value) && connectionSettings[name] != value)
                 {
-                    throw new ConfigException($"{key} differs from another {name} in the file. The worker has one cluster and one user.");
+                    throw new ConfigException(
+                        $"{key} differs from another {name} in the file. The worker has one cluster and one user.");
                 }
 
                 settings.Remove(key);
@@ -76,7 +90,8 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
         if (Listener().Match(listeners) is not { Success: true } match
             || !ushort.TryParse(match.Groups["port"].ValueSpan, CultureInfo.InvariantCulture, out var port))
         {
-            throw new ConfigException("listeners", listeners, "it must be one address such as http://127.0.0.1:8083; https is not supported");
+            throw new ConfigException(
+                "listeners", listeners, "it must be one address such as http://127.0.0.1:8083; https is not supported");
         }
 
         var host = match.Groups["host"].Value.Trim('[', ']');

@@ -9,7 +9,8 @@ namespace Milena.Cli.Records;
 /// <summary><c>milena consume</c>: prints the existing and the new records of a topic.</summary>
 internal static class ConsumeCommand
 {
-    public static readonly string[] Formats = ["text", "json", "integer", "decimal", "messagepack", "cbor", "hex", "base64"];
+    public static readonly string[] Formats =
+        ["text", "json", "integer", "decimal", "messagepack", "cbor", "hex", "base64"];
 
     public static Command Create()
     {
@@ -20,18 +21,39 @@ internal static class ConsumeCommand
             Description = "begin at earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago: 90s, 30m, 2h, 7d",
         };
         from.CompletionSources.Add("earliest", "latest");
-        var last = new Option<int?>("--last") { HelpName = "N", Description = "only the last N records of all partitions, in the order of time" };
+        var last = new Option<int?>("--last")
+        {
+            HelpName = "N",
+            Description = "only the last N records of all partitions, in the order of time",
+        };
         var follow = new Option<bool>("--follow", "-f")
         {
             Description = "go on with records that come later  (default where neither --from nor --last is given)"
         };
         var max = new Option<int?>("--max", "-n") { HelpName = "N", Description = "end after N records" };
         var partitions =
-            new Option<int[]>("--partition") { HelpName = "N", Description = "only this partition; may be repeated", DefaultValueFactory = _ => [] };
-        var key = new Option<string?>("--key") { HelpName = "TEXT", Description = "only records whose key contains this" };
-        var value = new Option<string?>("--value") { HelpName = "TEXT", Description = "only records whose value contains this" };
+            new Option<int[]>("--partition")
+            {
+                HelpName = "N",
+                Description = "only this partition; may be repeated",
+                DefaultValueFactory = _ => [],
+            };
+        var key = new Option<string?>("--key")
+        {
+            HelpName = "TEXT",
+            Description = "only records whose key contains this",
+        };
+        var value = new Option<string?>("--value")
+        {
+            HelpName = "TEXT",
+            Description = "only records whose value contains this",
+        };
         var header =
-            new Option<string?>("--header") { HelpName = "TEXT", Description = "only records with a header that contains this, written NAME=VALUE" };
+            new Option<string?>("--header")
+            {
+                HelpName = "TEXT",
+                Description = "only records with a header that contains this, written NAME=VALUE",
+            };
         var where = new Option<string?>("--where")
         {
             HelpName = "CONDITION",
@@ -39,7 +61,10 @@ internal static class ConsumeCommand
         };
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format("--value-format", "what values are", Formats);
-        var valuesOnly = new Option<bool>("--values-only") { Description = "write each value as it is, and nothing else" };
+        var valuesOnly = new Option<bool>("--values-only")
+        {
+            Description = "write each value as it is, and nothing else",
+        };
         var registry = RecordOptions.Registry();
         return new ClusterCommand("consume", "read the records of a topic, without a group", async session =>
         {
@@ -49,7 +74,8 @@ internal static class ConsumeCommand
             var query = WithStartPosition(new RecordQuery(session.Get(topic)), session.Get(from)) with
             {
                 Partitions = session.Get(partitions),
-                Filter = new RecordFilter(session.Get(key), session.Get(value), session.Get(header), ParseCondition(session.Get(where)))
+                Filter = new RecordFilter(
+                    session.Get(key), session.Get(value), session.Get(header), ParseCondition(session.Get(where)))
                 {
                     OnUndecoded = record => undecoded.AddDropped(CreateDropCause(record)),
                 },
@@ -58,14 +84,18 @@ internal static class ConsumeCommand
                 MaxRecords = RequirePositive(session.Get(last) ?? session.Get(max) ?? int.MaxValue),
             };
             using var output = new RecordOutput(
-                session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
+                session.Terminal,
+                session.Output.IsJson,
+                session.Get(valuesOnly),
+                keepsBytes: !session.Has(valueFormat));
             try
             {
                 if (session.Get(last) is not null)
                 {
                     if (session.Has(from) || session.Get(follow))
                     {
-                        throw new CommandException("--last reads the end of the topic, and goes with neither --from nor --follow.");
+                        throw new CommandException(
+                            "--last reads the end of the topic, and goes with neither --from nor --follow.");
                     }
 
                     await WriteLastRecordsAsync(reader, query, output.Write, session).ConfigureAwait(false);
@@ -73,7 +103,8 @@ internal static class ConsumeCommand
                 else
                 {
                     var follows = session.Get(follow) || !session.Has(from);
-                    await foreach (var record in reader.StreamAsync(query, follows, session.Stopped).ConfigureAwait(false))
+                    await foreach (var record in reader.StreamAsync(query, follows, session.Stopped)
+                        .ConfigureAwait(false))
                     {
                         output.Write(record);
                     }
@@ -90,7 +121,10 @@ internal static class ConsumeCommand
 
             ThrowIfIncomplete(output.DamagedBatches, undecoded.Report());
         }, "Nothing is committed, and no group notices.")
-        { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };
+        {
+            topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly,
+            registry,
+        };
     }
 
     private static DropCause CreateDropCause(ShownRecord record)
@@ -119,9 +153,11 @@ internal static class ConsumeCommand
         }
     }
 
-    private static async Task WriteLastRecordsAsync(TopicReader reader, RecordQuery query, Action<ShownRecord> write, Session session)
+    private static async Task WriteLastRecordsAsync(
+        TopicReader reader, RecordQuery query, Action<ShownRecord> write, Session session)
     {
-        var page = await reader.SearchAsync(query with { Start = RecordStart.Newest }, cancellation: session.Stopped).ConfigureAwait(false);
+        var page = await reader.SearchAsync(query with { Start = RecordStart.Newest }, cancellation: session.Stopped)
+            .ConfigureAwait(false);
         foreach (var record in page.Records.Reverse())
         {
             write(record);
@@ -129,7 +165,8 @@ internal static class ConsumeCommand
 
         if (page.Unavailable.Count > 0)
         {
-            throw new CommandException($"Without partitions that do not respond: {string.Join(", ", page.Unavailable)}.", ExitCodes.Failure);
+            throw new CommandException(
+                $"Without partitions that do not respond: {string.Join(", ", page.Unavailable)}.", ExitCodes.Failure);
         }
     }
 
@@ -139,7 +176,8 @@ internal static class ConsumeCommand
         "earliest" => query with { Start = RecordStart.Oldest },
         _ when long.TryParse(position, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) =>
             query with { Start = RecordStart.Offset, Offset = offset },
-        _ when TimeText.TryParse(position, DateTimeOffset.UtcNow, out var time) => query with { Start = RecordStart.Time, Time = time },
+        _ when TimeText.TryParse(position, DateTimeOffset.UtcNow, out var time) =>
+            query with { Start = RecordStart.Time, Time = time },
         _ =>
             throw new CommandException(
                 $"'{position}' is no place to begin at: earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 30m."

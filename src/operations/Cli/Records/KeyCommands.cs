@@ -17,11 +17,18 @@ internal static class KeyCommands
     private static ClusterCommand CreateReadCommand()
     {
         var key = new KeyOptions();
-        var from = new Option<long?>("--from") { HelpName = "VERSION", Description = "begin at this version  (default: the first)" };
+        var from = new Option<long?>("--from")
+        {
+            HelpName = "VERSION",
+            Description = "begin at this version  (default: the first)",
+        };
         var latest = new Option<bool>("--latest") { Description = "only the last record, which may be a tombstone" };
         var max = new Option<int?>("--max", "-n") { HelpName = "N", Description = "end after N records" };
         var valueFormat = RecordOptions.Format("--value-format", "what values are", ConsumeCommand.Formats);
-        var valuesOnly = new Option<bool>("--values-only") { Description = "write each value as it is, and nothing else" };
+        var valuesOnly = new Option<bool>("--values-only")
+        {
+            Description = "write each value as it is, and nothing else",
+        };
         return new ClusterCommand("read", "read the committed records of a key", async session =>
         {
             if (session.Get(latest) && session.Has(from))
@@ -45,14 +52,21 @@ internal static class KeyCommands
                 ValueFormat = RecordOptions.ParseFormat(session.Get(valueFormat)),
             };
             using var output = new RecordOutput(
-                session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
+                session.Terminal,
+                session.Output.IsJson,
+                session.Get(valuesOnly),
+                keepsBytes: !session.Has(valueFormat));
             var recordsLeft = session.Get(max) ?? long.MaxValue;
             var firstVersion = session.Get(from) ?? 0;
             long? nextVersion = session.Get(latest) ? null : firstVersion;
             var lastVersion = long.MaxValue;
             do
             {
-                var page = await keys.ReadAsync(query with { MaxRecords = (int)Math.Min(recordsLeft, PageRecords) }, keyBytes, nextVersion, session.Stopped)
+                var page = await keys.ReadAsync(
+                    query with { MaxRecords = (int)Math.Min(recordsLeft, PageRecords) },
+                    keyBytes,
+                    nextVersion,
+                    session.Stopped)
                     .ConfigureAwait(false);
                 // The output ends at the version of the first page, however fast the key grows.
                 lastVersion = Math.Min(lastVersion, page.Version);
@@ -77,7 +91,9 @@ internal static class KeyCommands
             using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
             var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
             var page = await session.Client.Keys
-                .ReadPageAsync<byte[], byte[]>(session.Get(key.Topic), keyBytes, maxRecords: 0, cancellation: session.Stopped).ConfigureAwait(false);
+                .ReadPageAsync<byte[], byte[]>(
+                    session.Get(key.Topic), keyBytes, maxRecords: 0, cancellation: session.Stopped)
+                .ConfigureAwait(false);
             session.Output.WriteResult(FormattableString.Invariant($"{page.Version}"), ("version", page.Version));
         }, "A key without records has a version too, which an append can expect.")
         { key.Topic, key.Key, key.Format, key.Registry };
@@ -97,65 +113,84 @@ internal static class KeyCommands
             HelpName = "TEXT",
             Description = "a record with this value; may be repeated  (default: one for each line of the standard input)",
         };
-        var file = new Option<string?>("--file") { HelpName = "FILE", Description = "one record for each line of this file" };
-        var delete = new Option<bool>("--delete") { Description = "one record without a value, which deletes the key from a compacted topic" };
-        var headers = ProduceCommand.CreateHeaderOption();
-        var id = new Option<string?>("--id") { HelpName = "TEXT", Description = "a repeated append with the same id appends nothing, and succeeds" };
-        var valueFormat = RecordOptions.Format("--value-format", "what values are, as for produce", ProduceCommand.Formats);
-        return new ClusterCommand("append", "append records to a key, all or none, if it has the expected version", async session =>
+        var file = new Option<string?>("--file")
         {
-            if (new Option[] { values, file, delete }.Count(session.Has) > 1)
+            HelpName = "FILE",
+            Description = "one record for each line of this file",
+        };
+        var delete = new Option<bool>("--delete")
+        {
+            Description = "one record without a value, which deletes the key from a compacted topic",
+        };
+        var headers = ProduceCommand.CreateHeaderOption();
+        var id = new Option<string?>("--id")
+        {
+            HelpName = "TEXT",
+            Description = "a repeated append with the same id appends nothing, and succeeds",
+        };
+        var valueFormat = RecordOptions.Format(
+            "--value-format", "what values are, as for produce", ProduceCommand.Formats);
+        return new ClusterCommand(
+            "append", "append records to a key, all or none, if it has the expected version", async session =>
             {
-                throw new CommandException("Give only one of --value, --file and --delete.");
-            }
-
-            var expected = ParseUserInput("--expect", () => KeyAccess.ParseExpected(session.Get(expect)!));
-            if (session.Get(id) is "")
-            {
-                throw new CommandException("--id is empty.");
-            }
-
-            var appendId = session.Get(id);
-            var recordHeaders = session.Get(headers)!.Select(ProduceCommand.ParseHeader).ToList();
-            var topic = session.Get(key.Topic);
-            using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
-            var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
-            List<KeyRecord<byte[]>> records = [new(null, recordHeaders)];
-            if (!session.Get(delete))
-            {
-                var format = session.Get(valueFormat);
-                var encode = await ProduceCommand.CreateEncoderAsync(new RecordWriter(session.Client, schemas), topic, isKey: false, format, session.Stopped)
-                    .ConfigureAwait(false);
-                IEnumerable<byte[]> encoded;
-                if (session.Has(values))
+                if (new Option[] { values, file, delete }.Count(session.Has) > 1)
                 {
-                    encoded = session.Get(values)!.Select(value => ParseUserInput("--value", () => encode(value)));
-                }
-                else
-                {
-                    encoded = ReadAndEncodeLines(session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
+                    throw new CommandException("Give only one of --value, --file and --delete.");
                 }
 
-                records = [.. encoded.Select(value => new KeyRecord<byte[]>(value, recordHeaders))];
-            }
+                var expected = ParseUserInput("--expect", () => KeyAccess.ParseExpected(session.Get(expect)!));
+                if (session.Get(id) is "")
+                {
+                    throw new CommandException("--id is empty.");
+                }
 
-            try
-            {
-                var version = await session.Client.Keys
-                    .AppendRecordsAsync(topic, keyBytes, expected, records, appendId: appendId, cancellation: session.Stopped).ConfigureAwait(false);
-                session.Output.WriteResult($"Appended. The new version is {version}.", ("conflict", false), ("version", version));
-            }
-            catch (VersionConflictException e) when (session.Output.IsJson)
-            {
-                session.Output.WriteResult(e.Message, ("conflict", true), ("version", e.ActualVersion));
-                throw;
-            }
-        }, "With another version, nothing is appended, the error names the actual version, and the exit code is 1.")
+                var appendId = session.Get(id);
+                var recordHeaders = session.Get(headers)!.Select(ProduceCommand.ParseHeader).ToList();
+                var topic = session.Get(key.Topic);
+                using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
+                var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
+                List<KeyRecord<byte[]>> records = [new(null, recordHeaders)];
+                if (!session.Get(delete))
+                {
+                    var format = session.Get(valueFormat);
+                    var encode = await ProduceCommand.CreateEncoderAsync(
+                        new RecordWriter(session.Client, schemas), topic, isKey: false, format, session.Stopped)
+                        .ConfigureAwait(false);
+                    IEnumerable<byte[]> encoded;
+                    if (session.Has(values))
+                    {
+                        encoded = session.Get(values)!.Select(value => ParseUserInput("--value", () => encode(value)));
+                    }
+                    else
+                    {
+                        encoded = ReadAndEncodeLines(
+                            session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
+                    }
+
+                    records = [.. encoded.Select(value => new KeyRecord<byte[]>(value, recordHeaders))];
+                }
+
+                try
+                {
+                    var version = await session.Client.Keys
+                        .AppendRecordsAsync(
+                            topic, keyBytes, expected, records, appendId: appendId, cancellation: session.Stopped)
+                        .ConfigureAwait(false);
+                    session.Output.WriteResult(
+                        $"Appended. The new version is {version}.", ("conflict", false), ("version", version));
+                }
+                catch (VersionConflictException e) when (session.Output.IsJson)
+                {
+                    session.Output.WriteResult(e.Message, ("conflict", true), ("version", e.ActualVersion));
+                    throw;
+                }
+            }, "With another version, nothing is appended, the error names the actual version, and the exit code is 1.")
         { key.Topic, key.Key, expect, values, file, delete, headers, id, key.Format, valueFormat, key.Registry };
     }
 
     /// <summary>All lines are kept until they are sent, so reading ends at the limits of an append.</summary>
-    private static List<byte[]> ReadAndEncodeLines(Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
+    private static List<byte[]> ReadAndEncodeLines(
+        Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
     {
         using var input = new RecordLines(file, session.Terminal);
         var maxBytes = session.Settings.Producer.MaxRequestBytes;
@@ -183,7 +218,8 @@ internal static class KeyCommands
         }
         catch (EncodingException)
         {
-            throw new CommandException($"Line {line + 1}: It is not in UTF-8. Write bytes as hex or base64, and name that with --value-format.");
+            throw new CommandException(
+                $"Line {line + 1}: It is not in UTF-8. Write bytes as hex or base64, and name that with --value-format.");
         }
 
         if (values.Count <= 0)
@@ -212,16 +248,24 @@ internal static class KeyCommands
     {
         public Argument<string> Topic { get; } = Options.Topic();
 
-        public Argument<string> Key { get; } = new("KEY") { Description = "write -- before a key that begins with a hyphen" };
+        public Argument<string> Key { get; } = new("KEY")
+        {
+            Description = "write -- before a key that begins with a hyphen",
+        };
 
-        public Option<string?> Format { get; } = RecordOptions.Format("--key-format", "what the key is, as for produce", ProduceCommand.Formats);
+        public Option<string?> Format { get; } = RecordOptions.Format(
+            "--key-format", "what the key is, as for produce", ProduceCommand.Formats);
 
         public Option<string?> Registry { get; } = RecordOptions.Registry();
 
         public async Task<byte[]> EncodeKeyAsync(Session session, ISchemaRegistry schemas)
         {
             var encode = await ProduceCommand.CreateEncoderAsync(
-                new RecordWriter(session.Client, schemas), session.Get(Topic), isKey: true, session.Get(Format), session.Stopped)
+                new RecordWriter(session.Client, schemas),
+                session.Get(Topic),
+                isKey: true,
+                session.Get(Format),
+                session.Stopped)
                 .ConfigureAwait(false);
             return ParseUserInput(Key.Name, () => encode(session.Get(Key)));
         }

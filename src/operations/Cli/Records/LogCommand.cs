@@ -37,16 +37,20 @@ internal static class LogCommand
                         continue;
                     }
 
-                    foreach (var record in await LogFile.DecodeAsync(batch, topic, partition, decoder).ConfigureAwait(false))
+                    foreach (var record in await LogFile.DecodeAsync(batch, topic, partition, decoder)
+                        .ConfigureAwait(false))
                     {
-                        session.Terminal.Output.WriteLine(session.Output.IsJson ? RecordExport.JsonLine(record) : RecordOptions.FormatLine(record));
+                        session.Terminal.Output.WriteLine(
+                            session.Output.IsJson ? RecordExport.JsonLine(record) : RecordOptions.FormatLine(record));
                     }
                 }
             }
 
             if (damagedBatches > 0)
             {
-                throw new CommandException($"The output lacks the records of damaged batches. Batches skipped: {damagedBatches}.", ExitCodes.Failure);
+                throw new CommandException(
+                    $"The output lacks the records of damaged batches. Batches skipped: {damagedBatches}.",
+                    ExitCodes.Failure);
             }
         }, "It needs no broker. The exit code is 1 where a batch is damaged.") { paths, records, registry };
     }
@@ -71,7 +75,9 @@ internal static class LogCommand
     {
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(file))) ?? "";
         var dash = directory.LastIndexOf('-');
-        if (dash > 0 && int.TryParse(directory.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
+        if (dash > 0
+            && int.TryParse(
+                directory.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
         {
             return (directory[..dash], partition);
         }

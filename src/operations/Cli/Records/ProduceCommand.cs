@@ -14,7 +14,8 @@ internal static class ProduceCommand
     public const string BySchema = "schema";
     public const string AsShown = "shown";
 
-    public static readonly string[] Formats = ["text", "json", "integer", "decimal", "hex", "base64", BySchema, AsShown];
+    public static readonly string[] Formats =
+        ["text", "json", "integer", "decimal", "hex", "base64", BySchema, AsShown];
 
     public static Command Create()
     {
@@ -24,13 +25,28 @@ internal static class ProduceCommand
             HelpName = "TEXT",
             Description = "one record with this value  (default: one for each line of the standard input)"
         };
-        var file = new Option<string?>("--file") { HelpName = "FILE", Description = "one record for each line of this file" };
+        var file = new Option<string?>("--file")
+        {
+            HelpName = "FILE",
+            Description = "one record for each line of this file",
+        };
         var key = new Option<string?>("--key") { HelpName = "TEXT", Description = "the key of all records" };
-        var separator = new Option<string?>("--separator") { HelpName = "TEXT", Description = "what stands between key and value in a line" };
+        var separator = new Option<string?>("--separator")
+        {
+            HelpName = "TEXT",
+            Description = "what stands between key and value in a line",
+        };
         var delete =
-            new Option<bool>("--delete") { Description = "one record with --key and no value, which deletes the key from a compacted topic" };
+            new Option<bool>("--delete")
+            {
+                Description = "one record with --key and no value, which deletes the key from a compacted topic",
+            };
         var headers = CreateHeaderOption();
-        var partition = new Option<int?>("--partition") { HelpName = "N", Description = "where the records go  (default: where their keys belong)" };
+        var partition = new Option<int?>("--partition")
+        {
+            HelpName = "N",
+            Description = "where the records go  (default: where their keys belong)",
+        };
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format(
             "--value-format",
@@ -57,8 +73,10 @@ internal static class ProduceCommand
             var name = session.Get(topic);
             // Fail now if the topic is missing. A producer would wait for it to be created.
             await session.Admin.DescribeTopicAsync(name, cancellation: session.Stopped).ConfigureAwait(false);
-            var encodeKey = await CreateEncoderAsync(writer, name, isKey: true, session.Get(keyFormat), session.Stopped).ConfigureAwait(false);
-            var encodeValue = await CreateEncoderAsync(writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
+            var encodeKey = await CreateEncoderAsync(writer, name, isKey: true, session.Get(keyFormat), session.Stopped)
+                .ConfigureAwait(false);
+            var encodeValue = await CreateEncoderAsync(
+                writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
             var recordHeaders = session.Get(headers)!.Select(ParseHeader).ToList();
             var isSingleRecord = session.Get(delete) || session.Has(value);
             using var input = isSingleRecord ? null : new RecordLines(session.Get(file), session.Terminal);
@@ -98,7 +116,10 @@ internal static class ProduceCommand
 
                 foreach (var (keyBytes, valueBytes) in EncodeRecords())
                 {
-                    await sent.AddAsync(line, writer.SendAsync(name, keyBytes, valueBytes, recordHeaders, session.Get(partition), session.Stopped))
+                    await sent.AddAsync(
+                        line,
+                        writer.SendAsync(
+                            name, keyBytes, valueBytes, recordHeaders, session.Get(partition), session.Stopped))
                         .ConfigureAwait(false);
                     if (sent.Refused is not null)
                     {
@@ -124,16 +145,26 @@ internal static class ProduceCommand
             ThrowIfRejected(sent, isSingleRecord);
             if (inputError is not null)
             {
-                var message = isSingleRecord ? inputError : $"Line {line}: {inputError} {DescribeWrittenRecords(sent.Written, "before")}";
+                var message = isSingleRecord
+                    ? inputError
+                    : $"Line {line}: {inputError} {DescribeWrittenRecords(sent.Written, "before")}";
                 throw new CommandException(message);
             }
 
-            session.Output.WriteResult($"Wrote {ErrorText.Count(sent.Written, "record")} to '{name}'.", ("topic", name), ("records", sent.Written));
+            session.Output.WriteResult(
+                $"Wrote {ErrorText.Count(sent.Written, "record")} to '{name}'.",
+                ("topic", name),
+                ("records", sent.Written));
         }) { topic, value, file, key, separator, delete, headers, partition, keyFormat, valueFormat, registry };
     }
 
     public static Option<string[]> CreateHeaderOption() =>
-        new("--header") { HelpName = "NAME=VALUE", Description = "a header of all records; may be repeated", DefaultValueFactory = _ => [] };
+        new("--header")
+        {
+            HelpName = "NAME=VALUE",
+            Description = "a header of all records; may be repeated",
+            DefaultValueFactory = _ => [],
+        };
 
     /// <summary>A blank line is an empty value where the format has one, and is passed over elsewhere.</summary>
     public static bool SkipsBlankLines(string? format) => format is not (null or "text" or "hex" or "base64");
@@ -203,7 +234,8 @@ internal static class ProduceCommand
             {
                 var part = isKey ? "key" : "value";
                 throw new CommandException(
-                    $"No schema is registered for the {part}s of '{topic}', under '{topic}-{part}'.", ExitCodes.Failure);
+                    $"No schema is registered for the {part}s of '{topic}', under '{topic}-{part}'.",
+                    ExitCodes.Failure);
             }
 
             return text => RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema, isShown: format == AsShown);

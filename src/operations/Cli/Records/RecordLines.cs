@@ -28,7 +28,9 @@ internal sealed class RecordLines : IDisposable
         {
             _stream = UserFiles.OpenInput();
             // The code page of a Windows console describes the keyboard. It says nothing about files and pipes.
-            _encoding = OperatingSystem.IsWindows() ? Encoding.UTF8 : Encoding.GetEncoding(Console.InputEncoding.CodePage);
+            _encoding = OperatingSystem.IsWindows()
+                ? Encoding.UTF8
+                : Encoding.GetEncoding(Console.InputEncoding.CodePage);
         }
         else if (terminal.ReadLine is not null)
         {
@@ -42,7 +44,9 @@ internal sealed class RecordLines : IDisposable
     /// <summary>Whether <see cref="Read"/> may be called again.</summary>
     public bool CanRepeat => _stream is { CanSeek: true };
 
-    /// <exception cref="EncodingException">A line has invalid bytes. No code page is guessed, because the bytes may be binary data.</exception>
+    /// <exception cref="EncodingException">
+    /// A line has invalid bytes. No code page is guessed, because the bytes may be binary data.
+    /// </exception>
     public IEnumerable<string?> Read()
     {
         if (CanRepeat)

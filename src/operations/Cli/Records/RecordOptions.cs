@@ -10,17 +10,26 @@ namespace Milena.Cli.Records;
 internal static class RecordOptions
 {
     public static Option<string?> Registry() =>
-        new("--registry") { HelpName = "URL", Description = $"schema registry, for data with schemas  (default: {Service.Registry.Address})" };
+        new("--registry")
+        {
+            HelpName = "URL",
+            Description = $"schema registry, for data with schemas  (default: {Service.Registry.Address})",
+        };
 
     /// <param name="name">Such as <c>--key-format</c>.</param>
     public static Option<string?> Format(string name, string what, params string[] formats)
     {
-        var option = new Option<string?>(name) { HelpName = "FORMAT", Description = $"{what}: {string.Join(", ", formats)}" };
+        var option = new Option<string?>(name)
+        {
+            HelpName = "FORMAT",
+            Description = $"{what}: {string.Join(", ", formats)}",
+        };
         option.OneOf(formats);
         return option;
     }
 
-    public static PartFormat ParseFormat(string? format) => format is null ? PartFormat.Automatic : Enum.Parse<PartFormat>(format, ignoreCase: true);
+    public static PartFormat ParseFormat(string? format) =>
+        format is null ? PartFormat.Automatic : Enum.Parse<PartFormat>(format, ignoreCase: true);
 
     /// <param name="registry">The command's <see cref="Registry"/>.</param>
     /// <exception cref="CommandException">The URL or a setting is invalid.</exception>
@@ -38,7 +47,8 @@ internal static class RecordOptions
                 BasicAuth = login.BasicAuth,
                 // A user in the address wins over the settings, as for other commands.
                 BearerToken = login.BasicAuth is null && !urls.Contains('@') ? login.BearerToken : null,
-                Handler = ServiceHttp.HandlerOf(session.Settings, hasTls: urls.Contains("https:", StringComparison.OrdinalIgnoreCase)),
+                Handler = ServiceHttp.HandlerOf(
+                    session.Settings, hasTls: urls.Contains("https:", StringComparison.OrdinalIgnoreCase)),
             });
         }
         catch (Exception e) when (e is FormatException or ArgumentException)

@@ -63,7 +63,8 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
         if (_warnings.Add(problem))
         {
             var hint = part.LacksSchema ? " --registry names a schema registry." : "";
-            terminal.Errors.WriteLine($"{CommandTree.Program}: {SafeText.Line(problem.TrimEnd('.'))}. Its bytes are shown instead.{hint}");
+            terminal.Errors.WriteLine(
+                $"{CommandTree.Program}: {SafeText.Line(problem.TrimEnd('.'))}. Its bytes are shown instead.{hint}");
         }
     }
 }

@@ -2,7 +2,9 @@ using Milena.Client;
 
 namespace Milena.Cli.Records;
 
-/// <summary>Tracks sent records in the order of their lines, and remembers the first that the cluster refuses.</summary>
+/// <summary>
+/// Tracks sent records in the order of their lines, and remembers the first that the cluster refuses.
+/// </summary>
 internal sealed class SentRecords
 {
     /// <summary>More would only use memory: the producer itself limits the records in flight.</summary>

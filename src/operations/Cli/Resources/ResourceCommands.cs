@@ -10,7 +10,9 @@ using Milena.Sql.Testing;
 
 namespace Milena.Cli.Resources;
 
-/// <summary><c>milena plan</c>, <c>milena apply</c> and <c>milena export</c>: the resources of a cluster in one file.</summary>
+/// <summary>
+/// <c>milena plan</c>, <c>milena apply</c> and <c>milena export</c>: the resources of a cluster in one file.
+/// </summary>
 internal static class ResourceCommands
 {
     private const int MaxKeptShown = 5;
@@ -23,19 +25,26 @@ internal static class ResourceCommands
     public static Command CreatePlan()
     {
         var options = new PlanArguments();
-        var exitCode = new Option<bool>("--exit-code") { Description = $"end with {ExitCodes.Differs} if something would change" };
-        return new ClusterCommand("plan", "show what it takes to give a cluster the resources of a file", session => options.RunAsync(session, run =>
+        var exitCode = new Option<bool>("--exit-code")
         {
-            PrintChanges(session, run.Plan.Changes);
-            if (run.Plan.Changes.Count == 0)
+            Description = $"end with {ExitCodes.Differs} if something would change",
+        };
+        return new ClusterCommand(
+            "plan",
+            "show what it takes to give a cluster the resources of a file",
+            session => options.RunAsync(session, run =>
             {
-                PrintUnlessJson(session, "Nothing would change.");
-                return Task.FromResult(ExitCodes.Success);
-            }
+                PrintChanges(session, run.Plan.Changes);
+                if (run.Plan.Changes.Count == 0)
+                {
+                    PrintUnlessJson(session, "Nothing would change.");
+                    return Task.FromResult(ExitCodes.Success);
+                }
 
-            PrintUnlessJson(session, $"The plan: {SummarizeChanges(run.Plan.Changes)}.");
-            return Task.FromResult(session.Get(exitCode) ? ExitCodes.Differs : ExitCodes.Success);
-        }), "It changes nothing, and ends with 1 if the file asks for something that cannot be done. 'milena export' shows what a file looks like.")
+                PrintUnlessJson(session, $"The plan: {SummarizeChanges(run.Plan.Changes)}.");
+                return Task.FromResult(session.Get(exitCode) ? ExitCodes.Differs : ExitCodes.Success);
+            }),
+            "It changes nothing, and ends with 1 if the file asks for something that cannot be done. 'milena export' shows what a file looks like.")
         { options.File, options.All, exitCode };
     }
 
@@ -54,44 +63,56 @@ internal static class ResourceCommands
     public static Command CreateExport()
     {
         var services = new ServiceOptions();
-        var only = new Option<string?>("--only") { HelpName = "KIND,...", Description = $"only some of {string.Join(", ", ResourceServers.Kinds)}" };
-        return new ClusterCommand("export", "write the resources of a cluster as a file for 'milena apply'", async session =>
+        var only = new Option<string?>("--only")
         {
-            var kinds = session.Get(only)?.Split(',', StringSplitOptions.TrimEntries) ?? ResourceServers.Kinds;
-            if (kinds.Except(ResourceServers.Kinds).FirstOrDefault() is { } unknown)
+            HelpName = "KIND,...",
+            Description = $"only some of {string.Join(", ", ResourceServers.Kinds)}",
+        };
+        return new ClusterCommand(
+            "export", "write the resources of a cluster as a file for 'milena apply'", async session =>
             {
-                throw new CommandException(
-                    $"--only takes {string.Join(", ", ResourceServers.Kinds)}, not '{unknown}'.{Hints.For(unknown, ResourceServers.Kinds)}");
-            }
+                var kinds = session.Get(only)?.Split(',', StringSplitOptions.TrimEntries) ?? ResourceServers.Kinds;
+                if (kinds.Except(ResourceServers.Kinds).FirstOrDefault() is { } unknown)
+                {
+                    throw new CommandException(
+                        $"--only takes {string.Join(", ", ResourceServers.Kinds)}, not '{unknown}'.{Hints.For(unknown, ResourceServers.Kinds)}");
+                }
 
-            if (session.Output.IsJson)
+                if (session.Output.IsJson)
+                {
+                    throw new CommandException("Resources are exported as YAML. Leave out --output json.");
+                }
+
+                using var connections = services.Open(session);
+                var set = new ResourceSet();
+                var secrets = new Secrets();
+                foreach (var kind in kinds)
+                {
+                    var service = FindServiceForSection(kind);
+                    var isOptional = service is not null && !session.Has(only) && !connections.IsNamed(service);
+                    try
+                    {
+                        set = await connections.Servers.ExportAsync(kind, set, secrets, note => session.Warn([note]));
+                    }
+                    catch (Exception e)
+                        when (isOptional && (!connections.IsKnown(service!) || ServiceConnections.IsUnreachable(e)))
+                    {
+                        session.Warn(
+                            [$"The section '{kind}' is left out. Name the {service!.Name} with {service.Option} URL."]);
+                    }
+                    catch (Exception e) when (IsServerError(e))
+                    {
+                        throw CreateRedactedError(
+                            $"The section '{kind}' cannot be read: ", e, secrets, " --only leaves sections out.");
+                    }
+                }
+
+                session.Terminal.Output.Write(ResourceWriter.TextOf(set));
+            }, "It writes YAML to standard output, with the name of a variable in place of each secret.")
             {
-                throw new CommandException("Resources are exported as YAML. Leave out --output json.");
-            }
-
-            using var connections = services.Open(session);
-            var set = new ResourceSet();
-            var secrets = new Secrets();
-            foreach (var kind in kinds)
-            {
-                var service = FindServiceForSection(kind);
-                var isOptional = service is not null && !session.Has(only) && !connections.IsNamed(service);
-                try
-                {
-                    set = await connections.Servers.ExportAsync(kind, set, secrets, note => session.Warn([note]));
-                }
-                catch (Exception e) when (isOptional && (!connections.IsKnown(service!) || ServiceConnections.IsUnreachable(e)))
-                {
-                    session.Warn([$"The section '{kind}' is left out. Name the {service!.Name} with {service.Option} URL."]);
-                }
-                catch (Exception e) when (IsServerError(e))
-                {
-                    throw CreateRedactedError($"The section '{kind}' cannot be read: ", e, secrets, " --only leaves sections out.");
-                }
-            }
-
-            session.Terminal.Output.Write(ResourceWriter.TextOf(set));
-        }, "It writes YAML to standard output, with the name of a variable in place of each secret.") { only, services.All };
+                only,
+                services.All,
+            };
     }
 
     private static Service? FindServiceForSection(string kind) => kind switch
@@ -134,7 +155,8 @@ internal static class ResourceCommands
             }
             catch (Exception e) when (IsServerError(e))
             {
-                throw CreateRedactedError($"Cannot {FormatAction(change)} {change.Title}: ", e, run.Secrets, progressNote);
+                throw CreateRedactedError(
+                    $"Cannot {FormatAction(change)} {change.Title}: ", e, run.Secrets, progressNote);
             }
 
             PrintChanges(session, [change]);
@@ -168,7 +190,10 @@ internal static class ResourceCommands
 
             if (waited.Elapsed > PropagationTimeout)
             {
-                session.Warn([$"All changes were accepted, but the cluster does not report them as the file has them: {pendingChanges}"]);
+                session.Warn(
+                [
+                    $"All changes were accepted, but the cluster does not report them as the file has them: {pendingChanges}",
+                ]);
                 return;
             }
 
@@ -221,13 +246,19 @@ internal static class ResourceCommands
         return string.Join(", ", counts);
     }
 
-    private static bool IsServerError(Exception error) => error is ClientException || ServiceConnections.IsServiceError(error);
+    private static bool IsServerError(Exception error) =>
+        error is ClientException || ServiceConnections.IsServiceError(error);
 
-    private static CommandException CreateRedactedError(string prefix, Exception error, Secrets secrets, string suffix = "")
+    private static CommandException CreateRedactedError(
+        string prefix, Exception error, Secrets secrets, string suffix = "")
     {
         var reason = error is ClientException rejection ? ErrorText.Of(rejection) : error.Message;
         var isUnreachable = ServiceConnections.IsUnreachable(error)
-            || error is ClientException { Code: ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed };
+            || error is ClientException
+            {
+                Code: ErrorCode.NetworkException or ErrorCode.RequestTimedOut
+                or ErrorCode.SaslAuthenticationFailed
+            };
         var exitCode = isUnreachable ? ExitCodes.Unreachable : ExitCodes.Failure;
         return new CommandException(prefix + secrets.Hide(reason) + suffix, exitCode);
     }
@@ -249,7 +280,10 @@ internal static class ResourceCommands
             Description = "also set the passwords of existing users and secret settings of brokers, which cannot be compared"
         };
 
-        private readonly Option<bool> _unchecked = new("--unchecked-sql") { Description = "leave it to the server to find mistakes in SQL" };
+        private readonly Option<bool> _unchecked = new("--unchecked-sql")
+        {
+            Description = "leave it to the server to find mistakes in SQL",
+        };
 
         public Argument<string> File { get; } = new("FILE") { Description = "the resources, in YAML or JSON" };
 
@@ -261,8 +295,11 @@ internal static class ResourceCommands
             var path = session.Get(File);
             var desiredResources = ResourceFile.Read(path);
             var secrets = new Secrets();
-            var login = session.Settings.Security.Sasl is { IsDelegationToken: false, User: { Length: > 0 } user } ? user : null;
-            var options = new PlanOptions(session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : DryRun.Run, login)
+            var login = session.Settings.Security.Sasl is { IsDelegationToken: false, User: { Length: > 0 } user }
+                ? user
+                : null;
+            var options = new PlanOptions(
+                session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : DryRun.Run, login)
             {
                 SqlTopics = StatementTopics.Find,
             };
@@ -282,7 +319,8 @@ internal static class ResourceCommands
             {
                 var lines = plan.Errors.OrderBy(error => error.Line)
                     .Select(error => $"{FormatLocation(path, error.Line)}: {error.Reason}");
-                throw new CommandException(string.Join('\n', lines.Distinct().Append("Nothing was changed.")), ExitCodes.Failure);
+                throw new CommandException(
+                    string.Join('\n', lines.Distinct().Append("Nothing was changed.")), ExitCodes.Failure);
             }
 
             if (plan.Kept.Count > 0)
@@ -293,7 +331,9 @@ internal static class ResourceCommands
             }
 
             var recheckOptions = options with { RenewsSecrets = false, DryRun = null };
-            return await work(new(plan, secrets, () => ResourcePlan.MakeAsync(desiredResources, connections.Servers, recheckOptions, secrets)));
+            return await work(
+                new(plan, secrets, () =>
+                    ResourcePlan.MakeAsync(desiredResources, connections.Servers, recheckOptions, secrets)));
         }
 
         private static string FormatLocation(string path, int line) => line > 0 ? $"{path}, line {line}" : path;

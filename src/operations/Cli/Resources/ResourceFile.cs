@@ -32,7 +32,9 @@ internal sealed class ResourceFile
         ["users"] = AclResourceType.User,
     };
 
-    /// <exception cref="CommandException">The file cannot be read, or has mistakes. The message has a line for each.</exception>
+    /// <exception cref="CommandException">
+    /// The file cannot be read, or has mistakes. The message has a line for each.
+    /// </exception>
     public static ResourceSet Read(string path)
     {
         var file = new ResourceFile(path);
@@ -110,13 +112,15 @@ internal sealed class ResourceFile
 
         return [.. acls.Select(acl => new RuleResource(acl, rule.Line))];
 
-        List<string> ReadNames(string key) => ReadOptional(fields, key, names => names.Items.Select(ReadName).ToList()) ?? [];
+        List<string> ReadNames(string key) =>
+            ReadOptional(fields, key, names => names.Items.Select(ReadName).ToList()) ?? [];
 
         IReadOnlyList<AclRule> CreateAcls(AccessScope aclScope)
         {
             try
             {
-                return AccessGrant.RulesFor(user, operations.Items.Select(word => word.Text), aclScope, permission, host);
+                return AccessGrant.RulesFor(
+                    user, operations.Items.Select(word => word.Text), aclScope, permission, host);
             }
             catch (FormatException e)
             {
@@ -128,7 +132,10 @@ internal sealed class ResourceFile
     private static QuotaResource ReadQuota(YamlValue quota)
     {
         var fields = quota.Fields("user", "client-id", "ip", "limits");
-        var entity = new QuotaEntity(ReadOptional(fields, "user", ReadName), ReadOptional(fields, "client-id", ReadName), ReadOptional(fields, "ip", ReadName));
+        var entity = new QuotaEntity(
+            ReadOptional(fields, "user", ReadName),
+            ReadOptional(fields, "client-id", ReadName),
+            ReadOptional(fields, "ip", ReadName));
         var limits = GetRequired(quota, fields, "limits").Fields(AccessAdministration.QuotasOf(entity));
         if (entity == new QuotaEntity())
         {
@@ -139,7 +146,8 @@ internal sealed class ResourceFile
 
         static double ReadNumber(YamlValue value)
         {
-            if (!double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
+            if (!double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+                || !double.IsFinite(number))
             {
                 throw value.CreateError($"'{value.Name}' is a number.");
             }
@@ -151,7 +159,10 @@ internal sealed class ResourceFile
     private static SchemaLink ReadSchemaReference(YamlValue link)
     {
         var fields = link.Fields("name", "subject", "version");
-        return new(ReadName(GetRequired(link, fields, "name")), ReadName(GetRequired(link, fields, "subject")), fields.GetValueOrDefault("version")?.Count);
+        return new(
+            ReadName(GetRequired(link, fields, "name")),
+            ReadName(GetRequired(link, fields, "subject")),
+            fields.GetValueOrDefault("version")?.Count);
     }
 
     private ResourceSet ReadResourceSet(YamlValue root)
@@ -164,13 +175,18 @@ internal sealed class ResourceFile
         var fields = root.Fields([.. ResourceServers.Kinds, "registry"]);
         var set = new ResourceSet
         {
-            Cluster = ReadSection("cluster", cluster => new SettingsResource("", ReadSettings(cluster.Fields("settings")), cluster.Line)),
+            Cluster = ReadSection(
+                "cluster", cluster => new SettingsResource("", ReadSettings(cluster.Fields("settings")), cluster.Line)),
             Topics = ReadMapSection("topics", ReadTopic),
-            Groups = ReadMapSection("groups", group => new SettingsResource(group.Name, ReadSettings(group.Fields("settings")), group.Line)),
+            Groups = ReadMapSection(
+                "groups",
+                group => new SettingsResource(group.Name, ReadSettings(group.Fields("settings")), group.Line)),
             Users = ReadMapSection("users", ReadUser),
             Rules = ReadListSection("rules", ReadAcls)?.SelectMany(rules => rules).ToList(),
             Quotas = ReadListSection("quotas", ReadQuota),
-            Compatibility = ReadSection("registry", registry => ReadOptional(registry.Fields("compatibility"), "compatibility", ReadCompatibility)),
+            Compatibility = ReadSection(
+                "registry",
+                registry => ReadOptional(registry.Fields("compatibility"), "compatibility", ReadCompatibility)),
             Schemas = ReadMapSection("schemas", ReadSubject),
             Connectors = ReadMapSection("connectors", ReadConnector),
             Sql = ReadSection("sql", sql => (sql.IsMap ? [sql] : sql.Items).SelectMany(ReadStatements).ToList()),
@@ -255,10 +271,12 @@ internal sealed class ResourceFile
         var fields = user.Fields("password", "mechanisms");
         var password = ResolveValue(GetRequired(user, fields, "password"));
         string[] supportedNames = [.. AccessAdministration.Mechanisms.Select(AccessAdministration.NameOf)];
-        var names = ReadOptional(fields, "mechanisms", list => list.Items.Select(item => item.OneOf(supportedNames)).ToList());
+        var names = ReadOptional(
+            fields, "mechanisms", list => list.Items.Select(item => item.OneOf(supportedNames)).ToList());
         if (password.Source is null)
         {
-            throw fields["password"].CreateError("A password does not stand in the file. Write {env: NAME} or {file: PATH}.");
+            throw fields["password"].CreateError(
+                "A password does not stand in the file. Write {env: NAME} or {file: PATH}.");
         }
 
         if (names is [])
@@ -274,7 +292,8 @@ internal sealed class ResourceFile
     private SubjectResource ReadSubject(YamlValue subject)
     {
         var fields = subject.Fields(["compatibility", "versions", .. SchemaKeys]);
-        if (fields.ContainsKey("versions") && fields.Values.FirstOrDefault(value => SchemaKeys.Contains(value.Name)) is { } misplaced)
+        if (fields.ContainsKey("versions")
+            && fields.Values.FirstOrDefault(value => SchemaKeys.Contains(value.Name)) is { } misplaced)
         {
             throw misplaced.CreateError($"'{misplaced.Name}' belongs into each of the versions.");
         }
@@ -282,7 +301,8 @@ internal sealed class ResourceFile
         List<SchemaResource> versions = [];
         if (fields.TryGetValue("versions", out var list))
         {
-            versions.AddRange(list.Items.Select(version => ReadSchema(version, version.Fields(["version", .. SchemaKeys]))));
+            versions.AddRange(
+                list.Items.Select(version => ReadSchema(version, version.Fields(["version", .. SchemaKeys]))));
         }
         else if (SchemaKeys.Any(fields.ContainsKey))
         {
@@ -325,7 +345,8 @@ internal sealed class ResourceFile
         {
             // Without the whole object, the version cannot be distinguished from others.
             var variable = ResolveValue(value);
-            text = variable.Text ?? throw value.CreateError($"'{value.Name}' is needed, and {variable.Source} does not exist.");
+            text = variable.Text
+                ?? throw value.CreateError($"'{value.Name}' is needed, and {variable.Source} does not exist.");
         }
         else
         {
@@ -334,7 +355,8 @@ internal sealed class ResourceFile
 
         try
         {
-            if (JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false }) is not JsonObject json)
+            if (JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false })
+                is not JsonObject json)
             {
                 throw value.CreateError($"'{value.Name}' is the text of a JSON object.");
             }
@@ -370,11 +392,16 @@ internal sealed class ResourceFile
         return SqlScript.Split(text).Select(statement => new SqlResource(statement.Text, GetLine(statement.Start)));
 
         // A map names another file, whose statements all get the line of that map.
-        int GetLine(int position) => script.IsMap ? script.Line : script.TextLine + TextPlace.Of(text, position).Line - 1;
+        int GetLine(int position) =>
+            script.IsMap ? script.Line : script.TextLine + TextPlace.Of(text, position).Line - 1;
     }
 
     private Dictionary<string, Given> ReadSettings(Dictionary<string, YamlValue> fields) =>
-        ReadOptional(fields, "settings", settings => settings.Entries.ToDictionary(entry => entry.Key, entry => ResolveValue(entry.Value))) ?? [];
+        ReadOptional(
+            fields,
+            "settings",
+            settings => settings.Entries.ToDictionary(entry => entry.Key, entry => ResolveValue(entry.Value)))
+        ?? [];
 
     private Given ResolveValue(YamlValue value)
     {
@@ -398,21 +425,26 @@ internal sealed class ResourceFile
         [("env", var name)] => new(Environment.GetEnvironmentVariable(ReadName(name)), $"the variable {name.Text}"),
         // Editors and echo end a file with a line break that is not meant.
         [("file", var path)] => new(ReadFile(path)?.TrimEnd('\r', '\n'), $"the file {path.Text}"),
-        _ => throw value.CreateError($"'{value.Name}' takes one value, {{env: NAME}} or {{file: PATH}}. Put a value that begins with {{ in quotes."),
+        _ => throw value.CreateError(
+            $"'{value.Name}' takes one value, {{env: NAME}} or {{file: PATH}}. Put a value that begins with {{ in quotes."),
     };
 
     /// <summary>Reads code, and rejects it if YAML's line folding has joined later lines to a line comment.</summary>
     private string ReadCode(YamlValue value, Comments comments)
     {
         var text = TextFile.WithLineFeeds(ReadTextOrFile(value));
-        if (!value.IsMap && !StripCommentsAndSpace(text).SequenceEqual(StripCommentsAndSpace(TextFile.WithLineFeeds(value.UnfoldedText))))
+        if (!value.IsMap
+            && !StripCommentsAndSpace(text)
+                .SequenceEqual(StripCommentsAndSpace(TextFile.WithLineFeeds(value.UnfoldedText))))
         {
-            throw value.CreateError($"YAML joins the lines of '{value.Name}', so that a comment hides the lines after it. Write '{value.Name}: |'.");
+            throw value.CreateError(
+                $"YAML joins the lines of '{value.Name}', so that a comment hides the lines after it. Write '{value.Name}: |'.");
         }
 
         return text;
 
-        IEnumerable<char> StripCommentsAndSpace(string code) => comments.Blank(code).Where(character => !char.IsWhiteSpace(character));
+        IEnumerable<char> StripCommentsAndSpace(string code) =>
+            comments.Blank(code).Where(character => !char.IsWhiteSpace(character));
     }
 
     /// <summary>A schema or a script. These are printed and stored, so they do not come from variables.</summary>
@@ -425,7 +457,8 @@ internal sealed class ResourceFile
 
         if (value.Entries is not [("file", var path)])
         {
-            throw value.CreateError($"'{value.Name}' takes text or {{file: PATH}}. Put JSON in quotes, or on the lines below a |.");
+            throw value.CreateError(
+                $"'{value.Name}' takes text or {{file: PATH}}. Put JSON in quotes, or on the lines below a |.");
         }
 
         return ReadFile(path) ?? throw path.CreateError($"The file {path.Text} does not exist.");
@@ -436,7 +469,8 @@ internal sealed class ResourceFile
     {
         try
         {
-            var text = TextFile.DecodeUnicode(File.ReadAllBytes(Path.Combine(_folder, ReadName(path))), null, out var invalidLine);
+            var text = TextFile.DecodeUnicode(
+                File.ReadAllBytes(Path.Combine(_folder, ReadName(path))), null, out var invalidLine);
             if (invalidLine is not null)
             {
                 throw path.CreateError($"Line {invalidLine} of {path.Text} is not in UTF-8. Save it as UTF-8.");

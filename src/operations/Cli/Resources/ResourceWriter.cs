@@ -11,14 +11,17 @@ using Map = System.Collections.Generic.List<(string Key, object? Value)>;
 
 namespace Milena.Cli.Resources;
 
-/// <summary>Writes resources as <see cref="ResourceFile"/> reads them. Each secret becomes the name of a variable.</summary>
+/// <summary>
+/// Writes resources as <see cref="ResourceFile"/> reads them. Each secret becomes the name of a variable.
+/// </summary>
 internal sealed partial class ResourceWriter
 {
     private readonly HashSet<string> _variables = [];
     private readonly Emitter _emitter;
 
     private ResourceWriter(TextWriter output) =>
-        _emitter = new(output, EmitterSettings.Default.WithIndentedSequences().WithBestWidth(int.MaxValue).WithNewLine("\n"));
+        _emitter = new(
+            output, EmitterSettings.Default.WithIndentedSequences().WithBestWidth(int.MaxValue).WithNewLine("\n"));
 
     public static string TextOf(ResourceSet set)
     {
@@ -82,7 +85,9 @@ internal sealed partial class ResourceWriter
         ("limits", ToMapOrNull(quota.Limits, limit => limit.Key, limit => limit.Value)),
     ];
 
-    /// <summary>Quotes what other readers of YAML, such as formatters, would take for something else than this text.</summary>
+    /// <summary>
+    /// Quotes what other readers of YAML, such as formatters, would take for something else than this text.
+    /// </summary>
     private static ScalarStyle ChooseScalarStyle(string text)
     {
         if (Plain().IsMatch(text))
@@ -177,20 +182,29 @@ internal sealed partial class ResourceWriter
         CreateSettingsEntry($"connector {connector.Name}", connector.Settings),
     ];
 
-    private (string Key, object? Value) CreateSettingsEntry(string owner, IReadOnlyDictionary<string, Given> settings) =>
-        ("settings", ToMapOrNull(settings, pair => pair.Key, pair => pair.Value.Text ?? (object)AllocateVariable($"{owner} {pair.Key}")));
+    private (string Key, object? Value) CreateSettingsEntry(
+        string owner, IReadOnlyDictionary<string, Given> settings) =>
+        ("settings",
+            ToMapOrNull(
+                settings,
+                pair => pair.Key,
+                pair => pair.Value.Text ?? (object)AllocateVariable($"{owner} {pair.Key}")));
 
     private Map SchemaToMap(string subject, SchemaResource schema) =>
     [
         ("version", schema.Number),
         ("type", schema.Type),
         ("schema", SchemaLayout.Format(schema.Type, schema.Text) + "\n"),
-        ("references", ToListOrNull(schema.References, link => new Map { ("name", link.Name), ("subject", link.Subject), ("version", link.Version) })),
+        ("references",
+            ToListOrNull(
+                schema.References,
+                link => new Map { ("name", link.Name), ("subject", link.Subject), ("version", link.Version) })),
         ("metadata", UseVariableIfSecret($"subject {subject} {schema.Number} metadata", schema.Metadata)),
         ("rule-set", UseVariableIfSecret($"subject {subject} {schema.Number} rule set", schema.RuleSet)),
     ];
 
-    private object? UseVariableIfSecret(string description, string? json) => Secrets.InSchemaPart(json).Any() ? AllocateVariable(description) : json;
+    private object? UseVariableIfSecret(string description, string? json) =>
+        Secrets.InSchemaPart(json).Any() ? AllocateVariable(description) : json;
 
     private Map AllocateVariable(string description)
     {
@@ -230,7 +244,9 @@ internal sealed partial class ResourceWriter
             default:
                 var text = value is true ? "true" : Convert.ToString(value, CultureInfo.InvariantCulture)!;
                 var style = value is string ? ChooseScalarStyle(text) : ScalarStyle.Plain;
-                _emitter.Emit(new Scalar(anchor: default, tag: default, text, style, isPlainImplicit: true, isQuotedImplicit: true));
+                _emitter.Emit(
+                    new Scalar(
+                        anchor: default, tag: default, text, style, isPlainImplicit: true, isQuotedImplicit: true));
                 break;
         }
     }

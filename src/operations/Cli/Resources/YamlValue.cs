@@ -12,7 +12,9 @@ internal sealed class FileMistake(long line, string message) : Exception(message
     public int Line { get; } = (int)line;
 }
 
-/// <summary>A part of a YAML or JSON document, with its line. Every scalar is text as it was written: no type is guessed.</summary>
+/// <summary>
+/// A part of a YAML or JSON document, with its line. Every scalar is text as it was written: no type is guessed.
+/// </summary>
 /// <remarks>All members throw a <see cref="FileMistake"/> for a part that is not what the caller expects.</remarks>
 internal sealed class YamlValue
 {
@@ -40,7 +42,8 @@ internal sealed class YamlValue
     public bool IsMap => _entries is not null;
 
     /// <summary>The line on which a scalar's text begins.</summary>
-    public int TextLine => (int)_scalar!.Start.Line + (_scalar.Style is ScalarStyle.Literal or ScalarStyle.Folded ? 1 : 0);
+    public int TextLine =>
+        (int)_scalar!.Start.Line + (_scalar.Style is ScalarStyle.Literal or ScalarStyle.Folded ? 1 : 0);
 
     public string Text
     {
@@ -61,7 +64,9 @@ internal sealed class YamlValue
         }
     }
 
-    /// <summary>The text with a line break, or several, wherever the file has one. Without a <c>|</c>, YAML joins the lines.</summary>
+    /// <summary>
+    /// The text with a line break, or several, wherever the file has one. Without a <c>|</c>, YAML joins the lines.
+    /// </summary>
     public string UnfoldedText
     {
         get
@@ -166,7 +171,9 @@ internal sealed class YamlValue
 
     public FileMistake CreateError(string message) => new(Line, message);
 
-    /// <summary>The entries of a map that has no other keys than these. A key without a value is an empty map.</summary>
+    /// <summary>
+    /// The entries of a map that has no other keys than these. A key without a value is an empty map.
+    /// </summary>
     public Dictionary<string, YamlValue> Fields(params IReadOnlyList<string> known)
     {
         var fields = (IsBlank ? [] : Entries).ToDictionary(entry => entry.Key, entry => entry.Value);
@@ -201,7 +208,8 @@ internal sealed class YamlValue
         var spaceIndex = Array.FindIndex(lines, 0, GetLineNumber(error.End, lines), HasMisplacedNoBreakSpace);
         if (spaceIndex >= 0)
         {
-            return new FileMistake(spaceIndex + 1, "This line has a no-break space (U+00A0) where YAML needs a plain one.");
+            return new FileMistake(
+                spaceIndex + 1, "This line has a no-break space (U+00A0) where YAML needs a plain one.");
         }
 
         return new FileMistake(startLine, $"This is not valid YAML: {error.Message}");
@@ -212,12 +220,15 @@ internal sealed class YamlValue
 
     private static int GetLineNumber(Mark position, string[] lines) => (int)Math.Clamp(position.Line, 1, lines.Length);
 
-    private static YamlValue ReadValue(IParser parser, string file, string name, Dictionary<AnchorName, YamlValue> anchors, int depth)
+    private static YamlValue ReadValue(
+        IParser parser, string file, string name, Dictionary<AnchorName, YamlValue> anchors, int depth)
     {
         if (parser.TryConsume<AnchorAlias>(out var alias))
         {
             var copy = (YamlValue?)anchors.GetValueOrDefault(alias.Value)?.MemberwiseClone()
-                ?? throw new FileMistake(alias.Start.Line, "A value that begins with * names an anchor, and there is none. Put it in quotes.");
+                ?? throw new FileMistake(
+                    alias.Start.Line,
+                    "A value that begins with * names an anchor, and there is none. Put it in quotes.");
             copy.Name = name;
             return copy;
         }
@@ -237,7 +248,8 @@ internal sealed class YamlValue
         if (start is Scalar && !start.Anchor.IsEmpty)
         {
             // It would silently cut the first word off a value such as '&a b'.
-            throw value.CreateError("A value that begins with & is an anchor in YAML, and only maps and lists may have one. Put it in quotes.");
+            throw value.CreateError(
+                "A value that begins with & is an anchor in YAML, and only maps and lists may have one. Put it in quotes.");
         }
 
         if (start is SequenceStart)
@@ -281,6 +293,11 @@ internal sealed class YamlValue
             }
         }
 
-        return [.. ownEntries.Select(entry => (entry.Key, entry.Value)).Concat(mergedEntries).DistinctBy(entry => entry.Key)];
+        return
+        [
+            .. ownEntries.Select(entry => (entry.Key, entry.Value))
+                .Concat(mergedEntries)
+                .DistinctBy(entry => entry.Key),
+        ];
     }
 }

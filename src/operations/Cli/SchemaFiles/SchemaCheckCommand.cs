@@ -32,7 +32,8 @@ public sealed class SchemaCheckCommand : ICommand
         try
         {
             var response = JsonNode.Parse(
-                await registry.RequestAsync($"compatibility/subjects/{Uri.EscapeDataString(subject)}/versions?verbose=true", file.ToJson()))!;
+                await registry.RequestAsync(
+                    $"compatibility/subjects/{Uri.EscapeDataString(subject)}/versions?verbose=true", file.ToJson()))!;
             if ((bool?)response["is_compatible"] == true)
             {
                 await terminal.Output.WriteLineAsync($"{file.Path}: could be registered under {subject}");

@@ -43,7 +43,8 @@ public sealed class SchemaCompareCommand : ICommand
         {
             if (reference.Split('=', 2) is not [{ Length: > 0 } name, { Length: > 0 } file])
             {
-                throw new CommandException($"--reference takes NAME=FILE, such as com.acme.Address=address.avsc, not '{reference}'.");
+                throw new CommandException(
+                    $"--reference takes NAME=FILE, such as com.acme.Address=address.avsc, not '{reference}'.");
             }
 
             references.Add(new ReferencedSchema(name, ReadFile(file), [.. references]));
@@ -61,7 +62,8 @@ public sealed class SchemaCompareCommand : ICommand
 
             if (checksForward)
             {
-                var messages = ParseSchemaFile(earlierPath).FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true));
+                var messages = ParseSchemaFile(earlierPath)
+                    .FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true));
                 problems.AddRange(FormatProblems(messages, readerPath: earlierPath, writerPath: path));
             }
         }
@@ -80,7 +82,9 @@ public sealed class SchemaCompareCommand : ICommand
             var text = ReadFile(file);
             try
             {
-                var format = options.Find("--type") is { } type ? SchemaFile.ParseFormat(type) : SchemaFile.DetectFormat(file, text);
+                var format = options.Find("--type") is { } type
+                    ? SchemaFile.ParseFormat(type)
+                    : SchemaFile.DetectFormat(file, text);
                 return ParsedSchema.Parse(format, text, references);
             }
             catch (InvalidSchemaException e)
@@ -90,6 +94,8 @@ public sealed class SchemaCompareCommand : ICommand
         }
     }
 
-    private static IEnumerable<string> FormatProblems(IReadOnlyList<string> messages, string readerPath, string writerPath) =>
-        Incompatibility.Read(messages).Select(problem => $"{readerPath} cannot read data of {writerPath}: {problem.Reason}");
+    private static IEnumerable<string> FormatProblems(
+        IReadOnlyList<string> messages, string readerPath, string writerPath) =>
+        Incompatibility.Read(messages)
+            .Select(problem => $"{readerPath} cannot read data of {writerPath}: {problem.Reason}");
 }

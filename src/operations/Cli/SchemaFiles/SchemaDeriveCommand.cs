@@ -9,7 +9,11 @@ namespace Milena.Cli.SchemaFiles;
 /// <summary>Prints a schema that fits sample records.</summary>
 public sealed class SchemaDeriveCommand : ICommand
 {
-    private static readonly JsonSerializerOptions OutputOptions = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions OutputOptions = new()
+    {
+        WriteIndented = true,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     public string Name => "schema derive";
 
@@ -38,7 +42,8 @@ public sealed class SchemaDeriveCommand : ICommand
         try
         {
             var shape = ReadSamples(UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine))
-                ?? throw new CommandException($"{path} must hold JSON objects that follow each other, and nothing else.");
+                ?? throw new CommandException(
+                    $"{path} must hold JSON objects that follow each other, and nothing else.");
             var schema = format == SchemaFormat.Avro ? shape.ToAvro(name) : shape.ToJsonSchema(name);
             var text = schema.ToJsonString(OutputOptions);
             // Members of JSON may have names that Avro does not allow.
@@ -57,7 +62,8 @@ public sealed class SchemaDeriveCommand : ICommand
     {
         SampleShape? shape = null;
         var reader = new Utf8JsonReader(
-            Encoding.UTF8.GetBytes(text), new JsonReaderOptions { AllowMultipleValues = true, CommentHandling = JsonCommentHandling.Skip });
+            Encoding.UTF8.GetBytes(text),
+            new JsonReaderOptions { AllowMultipleValues = true, CommentHandling = JsonCommentHandling.Skip });
         while (reader.Read())
         {
             if (reader.TokenType != JsonTokenType.StartObject)

@@ -7,7 +7,8 @@ using Milena.TextFiles;
 namespace Milena.Cli.SchemaFiles;
 
 /// <summary>A schema read from a file, in the form that a registry expects.</summary>
-internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text, IReadOnlyList<SchemaReference> References)
+internal sealed record SchemaFile(
+    string Path, SchemaFormat Format, string Text, IReadOnlyList<SchemaReference> References)
 {
     public static readonly string[] Options = ["--subject", "--registry", "--config", "--type", "--reference"];
 
@@ -21,13 +22,15 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         """;
 
     /// <summary>The Avro type names that JSON Schema does not have.</summary>
-    private static readonly string[] AvroTypes = ["record", "error", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"];
+    private static readonly string[] AvroTypes =
+        ["record", "error", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"];
 
     /// <exception cref="CommandException">The file cannot be read, or an option is wrong.</exception>
     public static SchemaFile Read(Arguments arguments, Terminal terminal)
     {
         var path = arguments.TheWord("FILE");
-        // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema format.
+        // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema
+        // format.
         var text = UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine).ReplaceLineEndings("\n");
         var format = arguments.Find("--type") is { } type ? ParseFormat(type) : DetectFormat(path, text);
         return new SchemaFile(path, format, text, [.. arguments.All("--reference").Select(ParseReference)]);
@@ -41,19 +44,26 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         {
             body["references"] = new JsonArray(
                 [.. References.Select(reference =>
-                    new JsonObject { ["name"] = reference.Name, ["subject"] = reference.Subject, ["version"] = reference.Version })]);
+                    new JsonObject
+                    {
+                        ["name"] = reference.Name,
+                        ["subject"] = reference.Subject,
+                        ["version"] = reference.Version,
+                    })]);
         }
 
         return body;
     }
 
-    internal static SchemaFormat DetectFormat(string path, string text) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
-    {
-        ".AVSC" => SchemaFormat.Avro,
-        ".PROTO" => SchemaFormat.Protobuf,
-        _ when Comments.Json.Blank(text).TrimStart() is ['{' or '[' or '"', ..] json => DetectAvroOrJsonSchema(json),
-        _ => SchemaFormat.Protobuf,
-    };
+    internal static SchemaFormat DetectFormat(string path, string text) =>
+        System.IO.Path.GetExtension(path).ToUpperInvariant() switch
+        {
+            ".AVSC" => SchemaFormat.Avro,
+            ".PROTO" => SchemaFormat.Protobuf,
+            _ when Comments.Json.Blank(text).TrimStart() is ['{' or '[' or '"', ..] json =>
+                DetectAvroOrJsonSchema(json),
+            _ => SchemaFormat.Protobuf,
+        };
 
     private static SchemaFormat DetectAvroOrJsonSchema(string text)
     {
@@ -79,7 +89,9 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
 
     internal static SchemaFormat ParseFormat(string type)
     {
-        if (!Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format) || !Enum.IsDefined(format) || char.IsDigit(type[0]))
+        if (!Enum.TryParse<SchemaFormat>(type, ignoreCase: true, out var format)
+            || !Enum.IsDefined(format)
+            || char.IsDigit(type[0]))
         {
             throw new CommandException(
                 $"'{type}' is no type of schema. --type takes avro, json or protobuf.{Hints.For(type, "avro", "json", "protobuf")}");
@@ -90,7 +102,8 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
 
     private static SchemaReference ParseReference(string text)
     {
-        // Split at the first equals sign and the last colon: a name may be a URL, and a subject may begin with its context.
+        // Split at the first equals sign and the last colon: a name may be a URL, and a subject may begin with its
+        // context.
         var equals = text.IndexOf('=');
         var colon = text.LastIndexOf(':');
         var hasNameAndSubject = equals > 0 && colon > equals + 1;
@@ -98,7 +111,8 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
             || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version)
             || version <= 0)
         {
-            throw new CommandException($"--reference takes NAME=SUBJECT:VERSION, such as com.acme.Address=address:1, not '{text}'.");
+            throw new CommandException(
+                $"--reference takes NAME=SUBJECT:VERSION, such as com.acme.Address=address:1, not '{text}'.");
         }
 
         return new SchemaReference(text[..equals], text[(equals + 1)..colon], version);

@@ -27,11 +27,14 @@ public sealed class SchemaGetCommand : ICommand
         var (subject, version) = SplitSubjectAndVersion(options.TheWord("SUBJECT"));
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
         using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, settings);
-        await terminal.Output.WriteLineAsync(await registry.RequestAsync($"subjects/{Uri.EscapeDataString(subject)}/versions/{version}/schema"));
+        await terminal.Output.WriteLineAsync(
+            await registry.RequestAsync($"subjects/{Uri.EscapeDataString(subject)}/versions/{version}/schema"));
         return ExitCodes.Success;
     }
 
-    /// <summary>Splits off a trailing version. Subjects may contain colons themselves, as <c>:.context:orders-value</c> does.</summary>
+    /// <summary>
+    /// Splits off a trailing version. Subjects may contain colons themselves, as <c>:.context:orders-value</c> does.
+    /// </summary>
     internal static (string Subject, string Version) SplitSubjectAndVersion(string text)
     {
         var colon = text.LastIndexOf(':');
@@ -41,7 +44,8 @@ public sealed class SchemaGetCommand : ICommand
         }
 
         var suffix = text[(colon + 1)..];
-        var isVersion = suffix == Latest || int.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out _);
+        var isVersion = suffix == Latest
+            || int.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out _);
         return isVersion ? (text[..colon], suffix) : (text, Latest);
     }
 }

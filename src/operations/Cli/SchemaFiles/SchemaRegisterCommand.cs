@@ -27,7 +27,8 @@ public sealed class SchemaRegisterCommand : ICommand
         var subject = options.Get("--subject");
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
         using var registry = new ServiceClient(Service.Registry, options.Find("--registry"), terminal, settings);
-        var response = JsonNode.Parse(await registry.RequestAsync($"subjects/{Uri.EscapeDataString(subject)}/versions", file.ToJson()))!;
+        var response = JsonNode.Parse(
+            await registry.RequestAsync($"subjects/{Uri.EscapeDataString(subject)}/versions", file.ToJson()))!;
         await terminal.Output.WriteLineAsync($"{response["id"]}");
         return ExitCodes.Success;
     }

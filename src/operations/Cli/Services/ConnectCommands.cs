@@ -7,27 +7,40 @@ using Milena.Platform;
 
 namespace Milena.Cli.Services;
 
-/// <summary><c>milena connect</c>: manages running connectors. The commands for plug-ins are added by the program.</summary>
+/// <summary>
+/// <c>milena connect</c>: manages running connectors. The commands for plug-ins are added by the program.
+/// </summary>
 internal static class ConnectCommands
 {
     public static Command Create() => new("connect")
     {
-        ConnectStatus.Create(CreateNamesArgument(ArgumentArity.ZeroOrMore)), CreateConfigCommand(), CreateApplyCommand(), CreateRestartCommand(),
+        ConnectStatus.Create(CreateNamesArgument(ArgumentArity.ZeroOrMore)),
+        CreateConfigCommand(),
+        CreateApplyCommand(),
+        CreateRestartCommand(),
         CreateStateChangeCommand("pause", "pause connectors, and keep their tasks", "PUT", "/pause", "Paused"),
         CreateStateChangeCommand("resume", "resume connectors", "PUT", "/resume", "Resumed"),
-        CreateStateChangeCommand("stop", "end the tasks of connectors, which can be resumed", "PUT", "/stop", "Stopped"),
+        CreateStateChangeCommand(
+            "stop", "end the tasks of connectors, which can be resumed", "PUT", "/stop", "Stopped"),
         CreateDeleteCommand(),
     };
 
     private static ClusterCommand CreateConfigCommand()
     {
         var name = new Argument<string>("NAME").Completing(CompleteConnectorNames);
-        var showSecrets = new Option<bool>("--show-secrets") { Description = "also passwords and keys, which needs Alter on the cluster" };
+        var showSecrets = new Option<bool>("--show-secrets")
+        {
+            Description = "also passwords and keys, which needs Alter on the cluster",
+        };
         return new ClusterCommand("config", "show the settings of a connector", async session =>
         {
-            var response = await session.Http.RequestJsonAsync($"{GetConnectorPath(session.Get(name))}/config").ConfigureAwait(false);
-            var settings = response.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
-            var secretKeys = session.Get(showSecrets) ? [] : await CreateSecretDetector(session.Http).FindHiddenAsync(settings).ConfigureAwait(false);
+            var response = await session.Http.RequestJsonAsync($"{GetConnectorPath(session.Get(name))}/config")
+                .ConfigureAwait(false);
+            var settings = response.AsObject()
+                .ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
+            var secretKeys = session.Get(showSecrets)
+                ? []
+                : await CreateSecretDetector(session.Http).FindHiddenAsync(settings).ConfigureAwait(false);
             session.Output.WriteRows(
                 settings.OrderBy(setting => setting.Key, StringComparer.Ordinal).ToList(),
                 "It has no settings.",
@@ -66,7 +79,9 @@ internal static class ConnectCommands
         };
         return new ClusterCommand("apply", "create a connector, or give it other settings", async session =>
         {
-            var config = session.Get(file) is { } path ? ConnectorFile.Read(path, session.Terminal.Errors.WriteLine).Settings : [];
+            var config = session.Get(file) is { } path
+                ? ConnectorFile.Read(path, session.Terminal.Errors.WriteLine).Settings
+                : [];
             foreach (var (key, value) in Options.ParseAssignments(session.Get(settings)!))
             {
                 config[key] = value;
@@ -82,11 +97,13 @@ internal static class ConnectCommands
                 throw new CommandException("The settings are missing. Give them with --file FILE or --set KEY=VALUE.");
             }
 
-            // Without a class the settings cannot be all that a connector has. The worker merges them, so secrets need not be read and sent again.
+            // Without a class the settings cannot be all that a connector has. The worker merges them, so secrets need
+            // not be read and sent again.
             var isPartial = session.Get(file) is null && !config.ContainsKey("connector.class");
             var keepsOthers = session.Get(keep) || session.Has(unset) || isPartial;
             var method = keepsOthers ? HttpMethod.Patch : HttpMethod.Put;
-            var response = await session.Http.RequestAsync(method, $"{GetConnectorPath(session.Get(name))}/config", config)
+            var response = await session.Http.RequestAsync(
+                method, $"{GetConnectorPath(session.Get(name))}/config", config)
                 .ConfigureAwait(false);
             if (JsonNode.Parse(response)?["warnings"] is { } warnings)
             {
@@ -134,26 +151,31 @@ internal static class ConnectCommands
         }, service: Service.Connect) { names, yes };
     }
 
-    private static ClusterCommand CreateStateChangeCommand(string command, string summary, string method, string path, string pastTenseVerb)
+    private static ClusterCommand CreateStateChangeCommand(
+        string command, string summary, string method, string path, string pastTenseVerb)
     {
         var names = CreateNamesArgument(ArgumentArity.OneOrMore);
         return new ClusterCommand(command, summary, async session =>
         {
             foreach (var name in session.Get(names))
             {
-                await session.Http.RequestAsync(new HttpMethod(method), GetConnectorPath(name) + path).ConfigureAwait(false);
+                await session.Http.RequestAsync(new HttpMethod(method), GetConnectorPath(name) + path)
+                    .ConfigureAwait(false);
                 session.Output.WriteResult($"{pastTenseVerb} the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names };
     }
 
-    private static Argument<string[]> CreateNamesArgument(ArgumentArity arity) => new Argument<string[]>("NAME") { Arity = arity }.Completing(CompleteConnectorNames);
+    private static Argument<string[]> CreateNamesArgument(ArgumentArity arity) =>
+        new Argument<string[]>("NAME") { Arity = arity }.Completing(CompleteConnectorNames);
 
     private static IEnumerable<string> CompleteConnectorNames(CompletionContext context) =>
         ClusterNames.QueryNames(
             context,
             async (session, cancellation) =>
-                (await session.Http.RequestJsonAsync("connectors", cancellation).ConfigureAwait(false)).AsArray().Select(name => (string)name!));
+                (await session.Http.RequestJsonAsync("connectors", cancellation).ConfigureAwait(false))
+                    .AsArray()
+                    .Select(name => (string)name!));
 
     internal static string GetConnectorPath(string name) => $"connectors/{Uri.EscapeDataString(name)}";
 }

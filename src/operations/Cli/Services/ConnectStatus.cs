@@ -8,26 +8,37 @@ namespace Milena.Cli.Services;
 /// <summary><c>milena connect status</c>. It says of a connector what the doctor and the console say.</summary>
 internal static class ConnectStatus
 {
-    public static ClusterCommand Create(Argument<string[]> names) => new("status", "show how connectors and their tasks are", async session =>
-    {
-        List<ConnectorStatus> connectors = [];
-        foreach (var name in session.Get(names))
+    public static ClusterCommand Create(Argument<string[]> names) =>
+        new("status", "show how connectors and their tasks are", async session =>
         {
-            connectors.Add(ConnectorStatus.Of(await session.Http.RequestJsonAsync($"{ConnectCommands.GetConnectorPath(name)}/status").ConfigureAwait(false)));
-            PrintDetails(session.Output, connectors[^1]);
-        }
+            List<ConnectorStatus> connectors = [];
+            foreach (var name in session.Get(names))
+            {
+                connectors.Add(
+                    ConnectorStatus.Of(
+                        await session.Http.RequestJsonAsync($"{ConnectCommands.GetConnectorPath(name)}/status")
+                            .ConfigureAwait(false)));
+                PrintDetails(session.Output, connectors[^1]);
+            }
 
-        if (connectors.Count == 0)
-        {
-            var statuses = (await session.Http.RequestJsonAsync("connectors?expand=status").ConfigureAwait(false)).AsObject();
-            connectors = [.. statuses.Select(status => ConnectorStatus.Of(status.Value!["status"]!)).OrderBy(status => status.Name, StringComparer.Ordinal)];
-            PrintOverview(session.Output, connectors);
-        }
+            if (connectors.Count == 0)
+            {
+                var statuses = (await session.Http.RequestJsonAsync("connectors?expand=status").ConfigureAwait(false))
+                    .AsObject();
+                connectors =
+                [
+                    .. statuses.Select(status => ConnectorStatus.Of(status.Value!["status"]!))
+                        .OrderBy(status => status.Name, StringComparer.Ordinal),
+                ];
+                PrintOverview(session.Output, connectors);
+            }
 
-        return connectors.Exists(connector => connector.Condition <= Condition.Unknown) ? ExitCodes.Failure : ExitCodes.Success;
-    }, "With names: also their notices and dropped records. Without: all of them, in a line each. Ends with 1 if one is failed, retrying or unknown.",
-        Service.Connect)
-    { names };
+            return connectors.Exists(connector => connector.Condition <= Condition.Unknown)
+                ? ExitCodes.Failure
+                : ExitCodes.Success;
+        }, "With names: also their notices and dropped records. Without: all of them, in a line each. Ends with 1 if one is failed, retrying or unknown.",
+            Service.Connect)
+        { names };
 
     private static void PrintOverview(Output output, List<ConnectorStatus> connectors)
     {
@@ -55,7 +66,10 @@ internal static class ConnectStatus
         }
 
         // People read the sentences below the table, where they are not cut into a column.
-        var findings = connectors.Select(DiagnoseConnector).OfType<Finding>().OrderByDescending(finding => finding.Danger).ToList();
+        var findings = connectors.Select(DiagnoseConnector)
+            .OfType<Finding>()
+            .OrderByDescending(finding => finding.Danger)
+            .ToList();
         if (findings.Count > 0)
         {
             output.WriteResult("");
@@ -108,7 +122,8 @@ internal static class ConnectStatus
     private static List<(int? Task, string Subject, string Text)> CollectNotices(ConnectorStatus status) =>
     [
         .. GetJobNotes(status.State).Select(note => ((int?)null, note.Key, note.Value)),
-        .. status.Tasks.SelectMany((task, index) => GetJobNotes(task).Select(note => ((int?)index, note.Key, note.Value))),
+        .. status.Tasks.SelectMany(
+            (task, index) => GetJobNotes(task).Select(note => ((int?)index, note.Key, note.Value))),
     ];
 
     private static IEnumerable<KeyValuePair<string, string>> GetJobNotes(JobState job) =>

@@ -6,14 +6,23 @@ using Milena.TextFiles;
 
 namespace Milena.Cli.Services;
 
-/// <summary>The settings of a connector in a file: JSON as for Connect's REST interface, or the properties of Kafka's standalone worker.</summary>
+/// <summary>
+/// The settings of a connector in a file: JSON as for Connect's REST interface, or the properties of Kafka's standalone
+/// worker.
+/// </summary>
 internal static class ConnectorFile
 {
     private const string InitialState = "initial_state";
 
-    private static readonly JsonDocumentOptions Lenient = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
+    private static readonly JsonDocumentOptions Lenient = new()
+    {
+        AllowTrailingCommas = true,
+        CommentHandling = JsonCommentHandling.Skip,
+    };
 
-    /// <param name="tell">Receives a line for each member without effect, and if the file's encoding is guessed.</param>
+    /// <param name="tell">
+    /// Receives a line for each member without effect, and if the file's encoding is guessed.
+    /// </param>
     /// <returns>The settings, and the name that stands around them in JSON; null if none does.</returns>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static (JsonObject Settings, string? Name) Read(string file, Action<string> tell)
@@ -27,11 +36,17 @@ internal static class ConnectorFile
     public static JsonElement ReadRequest(string file, Action<string> tell)
     {
         var (settings, name, state) = ReadJsonOrProperties(file, tell);
-        var body = new JsonObject { ["name"] = name ?? settings["name"]?.ToString(), ["config"] = settings, [InitialState] = state };
+        var body = new JsonObject
+        {
+            ["name"] = name ?? settings["name"]?.ToString(),
+            ["config"] = settings,
+            [InitialState] = state,
+        };
         return JsonElement.Parse(body.ToJsonString());
     }
 
-    private static (JsonObject Settings, string? Name, string? State) ReadJsonOrProperties(string file, Action<string> warn) => UserFiles.Read(file, bytes =>
+    private static (JsonObject Settings, string? Name, string? State) ReadJsonOrProperties(
+        string file, Action<string> warn) => UserFiles.Read(file, bytes =>
     {
         var isJson = file.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
             || TextFile.DecodeUnicode(bytes, null, out _).TrimStart() is ['{' or '[' or '/' or '"', ..];
@@ -45,7 +60,8 @@ internal static class ConnectorFile
     });
 
     private static JsonObject ReadProperties(string text) =>
-        new(UserFiles.ParseProperties(text).Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
+        new(UserFiles.ParseProperties(text)
+            .Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
 
     private static (JsonObject Settings, string? Name, string? State) ReadJson(string text, Action<string> warn)
     {
@@ -79,13 +95,16 @@ internal static class ConnectorFile
                 settings[setting.Name] = JsonNode.Parse(setting.Value.GetRawText(), documentOptions: Lenient);
             }
 
-            return (settings, ReadWrapperMember("name"), ReadWrapperMember(InitialState) is { Length: > 0 } state ? state : null);
+            return (settings, ReadWrapperMember("name"),
+                ReadWrapperMember(InitialState) is { Length: > 0 } state ? state : null);
 
-            string? ReadWrapperMember(string member) => isWrapped && root.TryGetProperty(member, out var value) ? value.ToString() : null;
+            string? ReadWrapperMember(string member) =>
+                isWrapped && root.TryGetProperty(member, out var value) ? value.ToString() : null;
         }
         catch (JsonException e)
         {
-            throw new FormatException($"Line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}: {TextPlace.ReasonOf(e)}", e);
+            throw new FormatException(
+                $"Line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}: {TextPlace.ReasonOf(e)}", e);
         }
     }
 }

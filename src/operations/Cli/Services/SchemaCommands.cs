@@ -8,21 +8,35 @@ using Milena.Cli.Tables;
 namespace Milena.Cli.Services;
 
 /// <summary>
-/// <c>milena schema</c>: manages the subjects of a registry. The commands that check and register schemas are added by the program.
+/// <c>milena schema</c>: manages the subjects of a registry. The commands that check and register schemas are added by
+/// the program.
 /// </summary>
 internal static class SchemaCommands
 {
-    private static readonly string[] Levels = ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
+    private static readonly string[] Levels =
+        ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 
-    public static Command Create() => new("schema") { CreateSubjectsCommand(), CreateVersionsCommand(), CreateCompatibilityCommand(), CreateDeleteCommand() };
+    public static Command Create() =>
+        new("schema")
+        {
+            CreateSubjectsCommand(),
+            CreateVersionsCommand(),
+            CreateCompatibilityCommand(),
+            CreateDeleteCommand(),
+        };
 
     private static ClusterCommand CreateSubjectsCommand()
     {
         var prefix =
-            new Argument<string?>("PREFIX") { Arity = ArgumentArity.ZeroOrOne, Description = "only subjects that begin with this" }.Completing(CompleteSubjectNames);
+            new Argument<string?>("PREFIX")
+            {
+                Arity = ArgumentArity.ZeroOrOne,
+                Description = "only subjects that begin with this",
+            }.Completing(CompleteSubjectNames);
         return new ClusterCommand("subjects", "list subjects", async session =>
         {
-            var subjects = await session.Http.RequestJsonAsync($"subjects?subjectPrefix={Uri.EscapeDataString(session.Get(prefix) ?? "")}")
+            var subjects = await session.Http.RequestJsonAsync(
+                $"subjects?subjectPrefix={Uri.EscapeDataString(session.Get(prefix) ?? "")}")
                 .ConfigureAwait(false);
             session.Output.WriteRows(
                 subjects.AsArray().Select(subject => (string)subject!).Order(StringComparer.Ordinal).ToList(),
@@ -52,7 +66,10 @@ internal static class SchemaCommands
                 new("type", node => (string?)node["schemaType"] ?? "AVRO"),
                 new(
                     "references",
-                    node => node["references"]?.AsArray().Select(reference => $"{reference!["subject"]}:{reference["version"]}").ToList() ?? []));
+                    node => node["references"]?.AsArray()
+                        .Select(reference => $"{reference!["subject"]}:{reference["version"]}")
+                        .ToList()
+                        ?? []));
         }, "To see one: milena schema get SUBJECT:VERSION", Service.Registry) { name };
     }
 
@@ -66,30 +83,36 @@ internal static class SchemaCommands
         var set = new Option<string?>("--set") { HelpName = "LEVEL", Description = $"{string.Join(", ", Levels)}" };
         set.UsuallyOneOf(Levels);
         var reset = new Option<bool>("--reset") { Description = "take the subject's level back" };
-        return new ClusterCommand("compatibility", "see or change which new versions a subject accepts", async session =>
-        {
-            var path = session.Get(name) is { } subject ? $"config/{Uri.EscapeDataString(subject)}" : "config";
-            if (session.Get(set) is { } level)
+        return new ClusterCommand(
+            "compatibility", "see or change which new versions a subject accepts", async session =>
             {
-                await session.Http.RequestAsync(HttpMethod.Put, path, new JsonObject { ["compatibility"] = level.ToUpperInvariant() })
-                    .ConfigureAwait(false);
-            }
-            else if (session.Get(reset))
-            {
-                await session.Http.RequestAsync(HttpMethod.Delete, path).ConfigureAwait(false);
-            }
+                var path = session.Get(name) is { } subject ? $"config/{Uri.EscapeDataString(subject)}" : "config";
+                if (session.Get(set) is { } level)
+                {
+                    await session.Http.RequestAsync(
+                        HttpMethod.Put, path, new JsonObject { ["compatibility"] = level.ToUpperInvariant() })
+                        .ConfigureAwait(false);
+                }
+                else if (session.Get(reset))
+                {
+                    await session.Http.RequestAsync(HttpMethod.Delete, path).ConfigureAwait(false);
+                }
 
-            var config = await session.Http.RequestJsonAsync($"{path}?defaultToGlobal=true").ConfigureAwait(false);
-            var currentLevel = (string?)config["compatibilityLevel"];
-            session.Output.WriteResult(currentLevel ?? "", ("subject", session.Get(name)), ("compatibility", currentLevel));
-        }, service: Service.Registry) { name, set, reset };
+                var config = await session.Http.RequestJsonAsync($"{path}?defaultToGlobal=true").ConfigureAwait(false);
+                var currentLevel = (string?)config["compatibilityLevel"];
+                session.Output.WriteResult(
+                    currentLevel ?? "", ("subject", session.Get(name)), ("compatibility", currentLevel));
+            }, service: Service.Registry) { name, set, reset };
     }
 
     private static ClusterCommand CreateDeleteCommand()
     {
         var name = new Argument<string>("SUBJECT[:VERSION]").Completing(CompleteSubjectNames);
         var permanent =
-            new Option<bool>("--permanent") { Description = "also delete the schemas for good: records that need them cannot be read any more" };
+            new Option<bool>("--permanent")
+            {
+                Description = "also delete the schemas for good: records that need them cannot be read any more",
+            };
         var yes = Options.Yes();
         return new ClusterCommand("delete", "delete a subject, or one of its versions", async session =>
         {
@@ -103,7 +126,8 @@ internal static class SchemaCommands
             }
             catch (RejectedException) when (session.Get(permanent))
             {
-                // It may be soft-deleted already, so continue with the permanent deletion. For any other cause, that request is refused too.
+                // It may be soft-deleted already, so continue with the permanent deletion. For any other cause, that
+                // request is refused too.
             }
 
             if (session.Get(permanent))
@@ -118,7 +142,8 @@ internal static class SchemaCommands
     private static string GetSubjectOrVersionPath(string text)
     {
         var colon = text.LastIndexOf(':');
-        var hasVersion = colon > 0 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _);
+        var hasVersion = colon > 0
+            && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _);
         if (hasVersion)
         {
             return $"subjects/{Uri.EscapeDataString(text[..colon])}/versions/{text[(colon + 1)..]}";
@@ -127,11 +152,14 @@ internal static class SchemaCommands
         return $"subjects/{Uri.EscapeDataString(text)}";
     }
 
-    private static Argument<string> CreateSubjectArgument() => new Argument<string>("SUBJECT").Completing(CompleteSubjectNames);
+    private static Argument<string> CreateSubjectArgument() =>
+        new Argument<string>("SUBJECT").Completing(CompleteSubjectNames);
 
     private static IEnumerable<string> CompleteSubjectNames(CompletionContext context) =>
         ClusterNames.QueryNames(
             context,
             async (session, cancellation) =>
-                (await session.Http.RequestJsonAsync("subjects", cancellation).ConfigureAwait(false)).AsArray().Select(subject => (string)subject!));
+                (await session.Http.RequestJsonAsync("subjects", cancellation).ConfigureAwait(false))
+                    .AsArray()
+                    .Select(subject => (string)subject!));
 }

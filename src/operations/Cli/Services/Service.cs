@@ -7,11 +7,14 @@ namespace Milena.Cli.Services;
 /// <param name="MediaType">The media type of requests.</param>
 internal sealed record Service(string Name, string Option, string Address, string MediaType)
 {
-    public static Service Registry { get; } = new("schema registry", "--registry", "http://127.0.0.1:8081", "application/vnd.schemaregistry.v1+json");
+    public static Service Registry { get; } =
+        new("schema registry", "--registry", "http://127.0.0.1:8081", "application/vnd.schemaregistry.v1+json");
 
-    public static Service Connect { get; } = new("Connect worker", "--worker", "http://127.0.0.1:8083", "application/json");
+    public static Service Connect { get; } =
+        new("Connect worker", "--worker", "http://127.0.0.1:8083", "application/json");
 
-    public static Service Sql { get; } = new("SQL server", "--sql", "http://127.0.0.1:8088", "application/vnd.ksql.v1+json");
+    public static Service Sql { get; } =
+        new("SQL server", "--sql", "http://127.0.0.1:8088", "application/vnd.ksql.v1+json");
 }
 
 /// <summary>The server has responded, and refuses.</summary>

@@ -18,10 +18,13 @@ internal sealed class ServiceClient : IDisposable
     private readonly WaitIndicator _waitIndicator;
 
     /// <param name="url">Null for a server on this machine. A user and a password in it are sent along.</param>
-    /// <param name="settings">The certificates to trust, and the login if the address has none; null for neither.</param>
+    /// <param name="settings">
+    /// The certificates to trust, and the login if the address has none; null for neither.
+    /// </param>
     /// <param name="timeout">For each request; null for 30 s.</param>
     /// <exception cref="CommandException">The address is not an HTTP URL, or a setting is invalid.</exception>
-    public ServiceClient(Service service, string? url, Terminal terminal, ClientSettings? settings = null, TimeSpan? timeout = null)
+    public ServiceClient(
+        Service service, string? url, Terminal terminal, ClientSettings? settings = null, TimeSpan? timeout = null)
     {
         if (service == Service.Registry)
         {
@@ -49,17 +52,23 @@ internal sealed class ServiceClient : IDisposable
     public bool LogsIn { get; }
 
     /// <inheritdoc cref="RequestAsync(HttpMethod, string, JsonNode?, CancellationToken)"/>
-    public Task<string> RequestAsync(string path, JsonNode? body = null) => RequestAsync(body is null ? HttpMethod.Get : HttpMethod.Post, path, body);
+    public Task<string> RequestAsync(string path, JsonNode? body = null) =>
+        RequestAsync(body is null ? HttpMethod.Get : HttpMethod.Post, path, body);
 
     /// <param name="path">Below the server's address, with its names encoded.</param>
     /// <param name="body">Null for none.</param>
     /// <returns>The body of the response.</returns>
     /// <exception cref="RejectedException">The server rejects the request.</exception>
-    /// <exception cref="CommandException">There is no response, or it does not come from this kind of service.</exception>
-    public async Task<string> RequestAsync(HttpMethod method, string path, JsonNode? body = null, CancellationToken cancellation = default)
+    /// <exception cref="CommandException">
+    /// There is no response, or it does not come from this kind of service.
+    /// </exception>
+    public async Task<string> RequestAsync(
+        HttpMethod method, string path, JsonNode? body = null, CancellationToken cancellation = default)
     {
         using var request = new HttpRequestMessage(method, new Uri(_address, path));
-        request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, _service.MediaType);
+        request.Content = body is null
+            ? null
+            : new StringContent(body.ToJsonString(), Encoding.UTF8, _service.MediaType);
         using var waitNotice = _waitIndicator.BeginWait($"{_address}");
         try
         {
@@ -82,16 +91,21 @@ internal sealed class ServiceClient : IDisposable
             }
 
             throw new CommandException(
-                $"{_address} responds with status {(int)response.StatusCode}: {message ?? response.ReasonPhrase}", ExitCodes.Unreachable);
+                $"{_address} responds with status {(int)response.StatusCode}: {message ?? response.ReasonPhrase}",
+                ExitCodes.Unreachable);
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
             var reason = e is HttpRequestException ? e.Message : $"no response within {_http.Timeout.TotalSeconds} s";
-            throw new CommandException($"The {_service.Name} {_address} cannot be reached: {reason}", ExitCodes.Unreachable);
+            throw new CommandException(
+                $"The {_service.Name} {_address} cannot be reached: {reason}", ExitCodes.Unreachable);
         }
     }
 
-    /// <summary>As <see cref="RequestAsync(HttpMethod, string, JsonNode?, CancellationToken)"/>, for a response that is JSON.</summary>
+    /// <summary>
+    /// As <see cref="RequestAsync(HttpMethod, string, JsonNode?, CancellationToken)"/>, for a response that is JSON.
+    /// </summary>
     public async Task<JsonNode> RequestJsonAsync(string path, CancellationToken cancellation = default)
     {
         var text = await RequestAsync(HttpMethod.Get, path, cancellation: cancellation).ConfigureAwait(false);
@@ -131,7 +145,9 @@ internal sealed class ServiceClient : IDisposable
     {
         try
         {
-            return JsonNode.Parse(text) is JsonObject error && error.ContainsKey("error_code") ? (string?)error["message"] : null;
+            return JsonNode.Parse(text) is JsonObject error && error.ContainsKey("error_code")
+                ? (string?)error["message"]
+                : null;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {

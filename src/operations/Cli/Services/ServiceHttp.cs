@@ -10,12 +10,16 @@ using Milena.Wire;
 
 namespace Milena.Cli.Services;
 
-/// <summary>Connections to services beside the brokers, with the TLS and the login of a Kafka client's settings.</summary>
+/// <summary>
+/// Connections to services beside the brokers, with the TLS and the login of a Kafka client's settings.
+/// </summary>
 internal static class ServiceHttp
 {
     /// <param name="address">A user and a password in it win over those of the settings.</param>
     /// <returns>A client without a base address. The caller disposes it.</returns>
-    /// <exception cref="CommandException">A setting is not understood, or a store of certificates cannot be read.</exception>
+    /// <exception cref="CommandException">
+    /// A setting is not understood, or a store of certificates cannot be read.
+    /// </exception>
     public static HttpClient Open(Uri address, ClientSettings settings)
     {
         var login = settings.Services;
@@ -36,7 +40,9 @@ internal static class ServiceHttp
     }
 
     /// <summary>For a client that logs in by itself.</summary>
-    /// <exception cref="CommandException">A setting is not understood, or a store of certificates cannot be read.</exception>
+    /// <exception cref="CommandException">
+    /// A setting is not understood, or a store of certificates cannot be read.
+    /// </exception>
     public static HttpMessageHandler HandlerOf(ClientSettings settings, bool hasTls)
     {
         var stores = hasTls ? settings.ServiceTls : null;
@@ -64,14 +70,16 @@ internal static class ServiceHttp
             });
         }
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             try
             {
                 return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
             }
             catch (HttpRequestException e)
-                when (e.HttpRequestError == HttpRequestError.SecureConnectionError || IsClientCertificateRejection(e, request.RequestUri!))
+                when (e.HttpRequestError == HttpRequestError.SecureConnectionError
+                    || IsClientCertificateRejection(e, request.RequestUri!))
             {
                 var why = _certificateError
                     ?? $"TLS cannot be set up ({e.GetBaseException().Message.TrimEnd('.')}). If the server has no TLS there, "
@@ -80,10 +88,13 @@ internal static class ServiceHttp
                 throw new HttpRequestException(e.HttpRequestError, why, e);
             }
             catch (HttpRequestException e)
-                when (e.HttpRequestError == HttpRequestError.ResponseEnded && request.RequestUri!.Scheme == Uri.UriSchemeHttp)
+                when (e.HttpRequestError == HttpRequestError.ResponseEnded
+                    && request.RequestUri!.Scheme == Uri.UriSchemeHttp)
             {
                 throw new HttpRequestException(
-                    e.HttpRequestError, "it ends the connection without a response. If it has TLS, its address begins with https://.", e);
+                    e.HttpRequestError,
+                    "it ends the connection without a response. If it has TLS, its address begins with https://.",
+                    e);
             }
         }
 
@@ -97,20 +108,27 @@ internal static class ServiceHttp
                 EnabledSslProtocols = options.Protocols,
                 CipherSuitesPolicy = ClientTls.SuitesOf(options),
                 // Without configured trusted certificates, use the system's, as a browser does.
-                CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
+                CertificateChainPolicy = certificates.Trusted is null
+                    ? null
+                    : PeerCertificate.PolicyFor(certificates.Trusted),
                 RemoteCertificateValidationCallback = ValidateServer,
             };
 
-            bool ValidateServer(object connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+            bool ValidateServer(
+                object connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
             {
                 var host = options.CheckHostName ? ((SslStream)connection).TargetHostName : null;
-                var rejection = ExplainRejection(certificate as X509Certificate2, chain, errors, certificates.Trusted, host);
+                var rejection = ExplainRejection(
+                    certificate as X509Certificate2, chain, errors, certificates.Trusted, host);
                 _certificateError = rejection;
                 return rejection is null;
             }
         }
 
-        /// <summary>Detects a refused client certificate under TLS 1.3, which shows only as an I/O error after the request has begun.</summary>
+        /// <summary>
+        /// Detects a refused client certificate under TLS 1.3, which shows only as an I/O error after the request has
+        /// begun.
+        /// </summary>
         private static bool IsClientCertificateRejection(HttpRequestException error, Uri address) =>
             address.Scheme == Uri.UriSchemeHttps
                 && error is { HttpRequestError: HttpRequestError.Unknown, InnerException: IOException }
@@ -118,7 +136,11 @@ internal static class ServiceHttp
 
         /// <returns>Null for a certificate that is accepted.</returns>
         private static string? ExplainRejection(
-            X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection? trusted, string? host)
+            X509Certificate2? certificate,
+            X509Chain? chain,
+            SslPolicyErrors errors,
+            X509Certificate2Collection? trusted,
+            string? host)
         {
             if (PeerCertificate.WhyRefused(certificate, chain, errors, trusted, host: null) is { } reason)
             {
@@ -146,6 +168,8 @@ internal static class ServiceHttp
 
         private static IEnumerable<string> ListAlternativeNames(X509Certificate2 certificate) =>
             certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-                .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())));
+                .SelectMany(
+                    names => names.EnumerateDnsNames()
+                        .Concat(names.EnumerateIPAddresses().Select(address => address.ToString())));
     }
 }

@@ -9,7 +9,12 @@ namespace Milena.Cli.Services;
 /// <summary>The options of a command that works on the brokers and on all services beside them.</summary>
 internal sealed class ServiceOptions
 {
-    private readonly Dictionary<Service, Option<string?>> _urls = new[] { Service.Registry, Service.Connect, Service.Sql }.ToDictionary(
+    private readonly Dictionary<Service, Option<string?>> _urls = new[]
+    {
+        Service.Registry,
+        Service.Connect,
+        Service.Sql,
+    }.ToDictionary(
         service => service,
         service => new Option<string?>(service.Option)
         {
@@ -40,19 +45,26 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
 
     private readonly Dictionary<Service, HttpClient> _clients = [];
 
-    public ResourceServers Servers => new(() => session.Admin, () => GetOrOpenClient(Service.Registry), () => GetOrOpenClient(Service.Connect), () => GetOrOpenClient(Service.Sql));
+    public ResourceServers Servers =>
+        new(() => session.Admin, () => GetOrOpenClient(Service.Registry), () => GetOrOpenClient(Service.Connect), () =>
+            GetOrOpenClient(Service.Sql));
 
     /// <summary>Whether an error comes from a service, or from the connection to it.</summary>
-    public static bool IsServiceError(Exception error) => error is ServiceException or SqlClientException or JsonException || IsUnreachable(error);
+    public static bool IsServiceError(Exception error) =>
+        error is ServiceException or SqlClientException or JsonException || IsUnreachable(error);
 
-    public static bool IsUnreachable(Exception error) => error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException };
+    public static bool IsUnreachable(Exception error) =>
+        error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException };
 
     public string? FindConfiguredUrl(Service service) => named(service);
 
     public bool IsNamed(Service service) => named(service) is not null;
 
-    /// <summary>The default address counts only with the default brokers. With others, it would be a service of another cluster.</summary>
-    public bool IsKnown(Service service) => IsNamed(service) || session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092";
+    /// <summary>
+    /// The default address counts only with the default brokers. With others, it would be a service of another cluster.
+    /// </summary>
+    public bool IsKnown(Service service) =>
+        IsNamed(service) || session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092";
 
     /// <exception cref="CommandException">The address is not known, or is no URL.</exception>
     public HttpClient GetOrOpenClient(Service service)
@@ -78,7 +90,8 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
     /// <param name="option">The option that the address comes from, for the error.</param>
     public static HttpClient Open(string url, string option, ClientSettings settings)
     {
-        if (!Uri.TryCreate(url.TrimEnd('/') + "/", UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https"))
+        if (!Uri.TryCreate(url.TrimEnd('/') + "/", UriKind.Absolute, out var address)
+            || address.Scheme is not ("http" or "https"))
         {
             throw new CommandException($"{option} takes a URL that begins with http:// or https://.");
         }

@@ -50,7 +50,11 @@ internal sealed partial class Completion(Func<SqlClient> client)
         }
 
         candidates.AddRange(sources);
-        return [.. candidates.Where(item => item.TrimStart('`').StartsWith(prefix, StringComparison.OrdinalIgnoreCase)).Distinct()];
+        return
+        [
+            .. candidates.Where(item => item.TrimStart('`').StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
+                .Distinct(),
+        ];
     }
 
     private static bool IsWordCharacter(char character) => char.IsLetterOrDigit(character) || character is '_' or '`';
@@ -73,7 +77,8 @@ internal sealed partial class Completion(Func<SqlClient> client)
 
             if (!_columns.TryGetValue(source, out var sourceColumns))
             {
-                sourceColumns = await QueryOrEmptyAsync(cancellationToken => ListColumnsAsync(source, cancellationToken));
+                sourceColumns = await QueryOrEmptyAsync(
+                    cancellationToken => ListColumnsAsync(source, cancellationToken));
                 _columns[source] = sourceColumns;
             }
 
@@ -96,7 +101,8 @@ internal sealed partial class Completion(Func<SqlClient> client)
         foreach (var result in await client().ExecuteAsync("LIST FUNCTIONS;", cancellationToken))
         {
             var functions = ResponseParser.GetPropertyOrDefault(result.Json, "functions");
-            names.AddRange(ResponseParser.ParseList(functions, function => $"{ResponseParser.GetText(function, "name")}("));
+            names.AddRange(
+                ResponseParser.ParseList(functions, function => $"{ResponseParser.GetText(function, "name")}("));
         }
 
         return [.. names];
@@ -108,7 +114,9 @@ internal sealed partial class Completion(Func<SqlClient> client)
         return [.. description.Columns.Select(column => SqlNames.QuoteIfNeeded(column.Name))];
     }
 
-    /// <returns>Empty if the server does not respond. The user continues typing, and the next statement reports the error.</returns>
+    /// <returns>
+    /// Empty if the server does not respond. The user continues typing, and the next statement reports the error.
+    /// </returns>
     private static async Task<string[]> QueryOrEmptyAsync(Func<CancellationToken, Task<string[]>> query)
     {
         using var timeout = new CancellationTokenSource(Timeout);
@@ -122,7 +130,8 @@ internal sealed partial class Completion(Func<SqlClient> client)
         }
     }
 
-    [GeneratedRegex(@"\b(FROM|JOIN|INTO|DESCRIBE|EXTENDED|DROP\s+(STREAM|TABLE)(\s+IF\s+EXISTS)?)\s+$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"\b(FROM|JOIN|INTO|DESCRIBE|EXTENDED|DROP\s+(STREAM|TABLE)(\s+IF\s+EXISTS)?)\s+$", RegexOptions.IgnoreCase)]
     private static partial Regex NeedsSource();
 
     [GeneratedRegex(@"`[^`]+`|\w+")]

@@ -14,7 +14,8 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
         TryCreateHistoryFile(),
         new Callbacks(completion),
         configuration: new PromptConfiguration(
-            new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))), prompt: "sql> "));
+            new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))),
+            prompt: "sql> "));
 
     /// <returns>One or more statements, or a command of the shell; and what Ctrl+C cancels while they run.</returns>
     public async Task<(string Text, CancellationToken Interrupt)> ReadAsync()
@@ -26,7 +27,9 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _prompt.DisposeAsync();
 
-    /// <summary>Creates the history file so that only its owner can read it, because statements may hold passwords.</summary>
+    /// <summary>
+    /// Creates the history file so that only its owner can read it, because statements may hold passwords.
+    /// </summary>
     private static string? TryCreateHistoryFile()
     {
         var folder = UserFiles.DataFolder;
@@ -34,7 +37,12 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
         try
         {
             Directory.CreateDirectory(folder);
-            var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.ReadWrite };
+            var options = new FileStreamOptions
+            {
+                Mode = FileMode.OpenOrCreate,
+                Access = FileAccess.ReadWrite,
+                Share = FileShare.ReadWrite,
+            };
             if (!OperatingSystem.IsWindows())
             {
                 options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -55,11 +63,13 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
         protected override IEnumerable<(KeyPressPattern Pattern, KeyPressCallbackAsync Callback)> GetKeyPressCallbacks() =>
         [
             (new KeyPressPattern(ConsoleModifiers.Control, ConsoleKey.D),
-                (text, _, _) => Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult(ExitCommand, output: null) : null)),
+                (text, _, _) =>
+                    Task.FromResult(text.Length == 0 ? new KeyPressCallbackResult(ExitCommand, output: null) : null)),
         ];
 
         /// <summary>Enter begins a new line until the statement has its semicolon.</summary>
-        protected override Task<KeyPress> TransformKeyPressAsync(string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) =>
+        protected override Task<KeyPress> TransformKeyPressAsync(
+            string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) =>
             Task.FromResult(keyPress switch
             {
                 { ConsoleKeyInfo: { Key: ConsoleKey.Enter, Modifiers: 0 } } when !StatementReader.IsComplete(text) =>
@@ -69,12 +79,15 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
                 _ => keyPress,
             });
 
-        /// <summary>Only Tab opens the list. If it opened by itself, Enter would select an item instead of ending the statement.</summary>
+        /// <summary>
+        /// Only Tab opens the list. If it opened by itself, Enter would select an item instead of ending the statement.
+        /// </summary>
         protected override Task<bool> ShouldOpenCompletionWindowAsync(
             string text, int caret, KeyPress keyPress, CancellationToken cancellationToken) =>
             Task.FromResult(false);
 
-        protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(string text, int caret, CancellationToken cancellationToken) =>
+        protected override Task<TextSpan> GetSpanToReplaceByCompletionAsync(
+            string text, int caret, CancellationToken cancellationToken) =>
             Task.FromResult(TextSpan.FromBounds(Completion.FindWordStart(text, caret), caret));
 
         protected override async Task<IReadOnlyList<CompletionItem>> GetCompletionItemsAsync(

@@ -8,23 +8,50 @@ namespace Milena.Cli.Sql;
 internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableSettings settings)
 {
     /// <summary>
-    /// For each type of result that is a single list: the list's JSON property, and the table's columns with the property that each shows.
+    /// For each type of result that is a single list: the list's JSON property, and the table's columns with the
+    /// property that each shows.
     /// </summary>
     private static readonly Dictionary<string, (string List, (string Header, string Property)[] Columns)> ListLayouts = new()
     {
         ["streams"] = ("streams",
-            [("Stream", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
+            [
+                ("Stream", "name"),
+                ("Topic", "topic"),
+                ("Key format", "keyFormat"),
+                ("Value format", "valueFormat"),
+                ("Windowed", "isWindowed"),
+            ]),
         ["tables"] = ("tables",
-            [("Table", "name"), ("Topic", "topic"), ("Key format", "keyFormat"), ("Value format", "valueFormat"), ("Windowed", "isWindowed")]),
+            [
+                ("Table", "name"),
+                ("Topic", "topic"),
+                ("Key format", "keyFormat"),
+                ("Value format", "valueFormat"),
+                ("Windowed", "isWindowed"),
+            ]),
         ["kafka_topics"] = ("topics", [("Topic", "name"), ("Replicas of each partition", "replicaInfo")]),
         ["kafka_topics_extended"] = ("topics",
-            [("Topic", "name"), ("Replicas of each partition", "replicaInfo"), ("Consumers", "consumerCount"), ("Groups", "consumerGroupCount")]),
+            [
+                ("Topic", "name"),
+                ("Replicas of each partition", "replicaInfo"),
+                ("Consumers", "consumerCount"),
+                ("Groups", "consumerGroupCount"),
+            ]),
         ["queries"] =
-            ("queries", [("Query", "id"), ("Type", "queryType"), ("State", "statusCount"), ("Writes", "sinks"), ("Statement", "queryString")]),
+            ("queries",
+                [
+                    ("Query", "id"),
+                    ("Type", "queryType"),
+                    ("State", "statusCount"),
+                    ("Writes", "sinks"),
+                    ("Statement", "queryString"),
+                ]),
         ["properties"] = ("properties", [("Property", "name"), ("Scope", "scope"), ("Value", "value")]),
         ["function_names"] = ("functions", [("Function", "name"), ("Category", "category"), ("Type", "type")]),
-        ["connector_list"] = ("connectors", [("Connector", "name"), ("Type", "type"), ("Class", "className"), ("State", "state")]),
-        ["connector_plugins_list"] = ("connectorsPlugins", [("Class", "className"), ("Type", "type"), ("Version", "version")]),
+        ["connector_list"] = ("connectors",
+            [("Connector", "name"), ("Type", "type"), ("Class", "className"), ("State", "state")]),
+        ["connector_plugins_list"] = ("connectorsPlugins",
+            [("Class", "className"), ("Type", "type"), ("Version", "version")]),
         ["variables"] = ("variables", [("Variable", "name"), ("Value", "value")]),
     };
 
@@ -90,7 +117,11 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
             case "type_list":
                 WriteTable(
                     ["Type", "Is"],
-                    [.. json.GetProperty("types").EnumerateObject().Select(type => new[] { type.Name, ResponseParser.FormatType(type.Value) })]);
+                    [
+                        .. json.GetProperty("types")
+                            .EnumerateObject()
+                            .Select(type => new[] { type.Name, ResponseParser.FormatType(type.Value) }),
+                    ]);
                 break;
             case "connector_description":
                 WriteProperties(ResponseParser.GetPropertyOrDefault(json, "status"));
@@ -102,7 +133,8 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
                     { Type: "connector_info" } => $"Created connector {ResponseParser.GetText(ResponseParser.GetPropertyOrDefault(json, "info"), "name")}",
                     { Type: "drop_connector" } => $"Dropped connector {ResponseParser.GetText(json, "connectorName")}",
                     { Type: "terminate_query" } => $"Terminated query {result.QueryId}",
-                    { Type: "assert_topic" } => $"Topic {ResponseParser.GetText(json, "topicName")} {FormatExistence(json)}.",
+                    { Type: "assert_topic" } =>
+                        $"Topic {ResponseParser.GetText(json, "topicName")} {FormatExistence(json)}.",
                     { Type: "assert_schema" } =>
                         $"Schema {ResponseParser.GetText(json, "subject")} {ResponseParser.GetText(json, "id")} {FormatExistence(json)}.",
                     // A type of result that this program does not know yet.
@@ -112,7 +144,8 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
         }
     }
 
-    private static string FormatExistence(JsonElement json) => ResponseParser.GetText(json, "exists") == "False" ? "does not exist" : "exists";
+    private static string FormatExistence(JsonElement json) =>
+        ResponseParser.GetText(json, "exists") == "False" ? "does not exist" : "exists";
 
     private static void WriteEach(JsonElement list, Action<JsonElement> write)
     {
@@ -126,7 +159,8 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
     {
         var window = ResponseParser.GetText(source, "windowType");
         var windowNote = window.Length > 0 ? $" with {window} windows" : "";
-        screen.WriteLine($"{ResponseParser.GetText(source, "type")} {ResponseParser.GetText(source, "name")}{windowNote}");
+        screen.WriteLine(
+            $"{ResponseParser.GetText(source, "type")} {ResponseParser.GetText(source, "name")}{windowNote}");
         WriteColumns(source);
         if (ResponseParser.GetText(source, "extended") != "True")
         {
@@ -135,10 +169,12 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
 
         screen.WriteLine();
         WriteProperties(
-            source, "topic", "partitions", "replication", "keyFormat", "valueFormat", "timestamp", "statement", "statistics", "errorStats");
+            source, "topic", "partitions", "replication", "keyFormat", "valueFormat", "timestamp", "statement",
+            "statistics", "errorStats");
         foreach (var (list, title) in new[] { ("readQueries", "Read by"), ("writeQueries", "Written by") })
         {
-            if (ResponseParser.GetPropertyOrDefault(source, list) is { ValueKind: JsonValueKind.Array } queries && queries.GetArrayLength() > 0)
+            if (ResponseParser.GetPropertyOrDefault(source, list) is { ValueKind: JsonValueKind.Array } queries
+                && queries.GetArrayLength() > 0)
             {
                 screen.WriteLine($"\n{title}:");
                 WriteList(queries, ListLayouts["queries"].Columns);
@@ -148,7 +184,9 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
 
     private void WriteQuery(JsonElement query)
     {
-        WriteProperties(query, "id", "queryType", "state", "statementText", "sources", "sinks", "consumerGroupId", "overriddenProperties");
+        WriteProperties(
+            query, "id", "queryType", "state", "statementText", "sources", "sinks", "consumerGroupId",
+            "overriddenProperties");
         WriteColumns(query);
         foreach (var (property, title) in new[] { ("executionPlan", "Execution plan"), ("topology", "Topology") })
         {
@@ -158,24 +196,29 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
             }
         }
 
-        foreach (var error in ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "queryErrors"), error => error))
+        foreach (var error in ResponseParser.ParseList(
+            ResponseParser.GetPropertyOrDefault(query, "queryErrors"), error => error))
         {
             var time = "";
-            if (ResponseParser.GetPropertyOrDefault(error, "timestamp") is { ValueKind: JsonValueKind.Number } timestamp)
+            if (ResponseParser.GetPropertyOrDefault(error, "timestamp")
+                is { ValueKind: JsonValueKind.Number } timestamp)
             {
                 time = DateTimeOffset.FromUnixTimeMilliseconds(timestamp.GetInt64()).ToString("u");
             }
 
-            screen.WriteLine($"{time} {ResponseParser.GetText(error, "type")} error: {ResponseParser.GetText(error, "errorMessage")}");
+            screen.WriteLine(
+                $"{time} {ResponseParser.GetText(error, "type")} error: {ResponseParser.GetText(error, "errorMessage")}");
         }
     }
 
     private void WriteFunction(JsonElement function)
     {
         WriteProperties(function, "name", "type", "author", "version", "description");
-        foreach (var variant in ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(function, "functions"), variant => variant))
+        foreach (var variant in ResponseParser.ParseList(
+            ResponseParser.GetPropertyOrDefault(function, "functions"), variant => variant))
         {
-            var arguments = ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(variant, "arguments"), argument => argument);
+            var arguments = ResponseParser.ParseList(
+                ResponseParser.GetPropertyOrDefault(variant, "arguments"), argument => argument);
             var parameters = string.Join(", ", arguments.Select(FormatParameter));
             screen.WriteLine(
                 $"\n{ResponseParser.GetText(function, "name")}({parameters}) returns {ResponseParser.GetText(variant, "returnType")}");
@@ -240,7 +283,8 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
         JsonValueKind.True => "true",
         JsonValueKind.False => "false",
         JsonValueKind.Array => string.Join(", ", value.EnumerateArray().Select(FormatValue)),
-        JsonValueKind.Object => string.Join(", ", value.EnumerateObject().Select(property => $"{property.Name}: {FormatValue(property.Value)}")),
+        JsonValueKind.Object => string.Join(
+            ", ", value.EnumerateObject().Select(property => $"{property.Name}: {FormatValue(property.Value)}")),
         _ => value.ToString(),
     };
 }

@@ -19,12 +19,16 @@ internal enum OutputFormat
 
 /// <summary>Prints the rows of one query as they arrive.</summary>
 /// <param name="goesOn">Whether it is a push query, which waits for new rows.</param>
-internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
+internal sealed class RowPrinter(
+    Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
 {
     /// <summary>How many rows are sampled to choose the column widths of a table.</summary>
     private const int MaxSample = 200;
 
-    private static readonly JsonWriterOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions JsonOptions = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly string[] _headers = [.. columns.Select(column => column.Name)];
     private readonly List<IReadOnlyList<string>> _sample = [];
@@ -32,7 +36,8 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     private long _rowCount;
 
     /// <summary>The text of a value outside JSON.</summary>
-    public static string FormatValue(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
+    public static string FormatValue(JsonElement value) =>
+        value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
 
     /// <summary>A line of CSV (RFC 4180). No value becomes a formula when a spreadsheet opens it.</summary>
     public static string FormatCsvLine(IEnumerable<string> values) =>
@@ -53,7 +58,8 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
         }
         else if (format == OutputFormat.Csv)
         {
-            screen.WriteData(FormatCsvLine(values.Select(value => value.ValueKind == JsonValueKind.Null ? "" : FormatValue(value))));
+            screen.WriteData(
+                FormatCsvLine(values.Select(value => value.ValueKind == JsonValueKind.Null ? "" : FormatValue(value))));
         }
         else if (_table is not null)
         {
@@ -70,7 +76,8 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     }
 
     /// <summary>
-    /// Prints the rows that were held back for sampling. For a push query it prints at least the header, to show that the query has started.
+    /// Prints the rows that were held back for sampling. For a push query it prints at least the header, to show that
+    /// the query has started.
     /// </summary>
     public void FlushSample()
     {
@@ -111,7 +118,8 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
 
     private void StartTableFromSample(bool hasAllRows)
     {
-        var areNumbers = columns.Select(column => column.Type.Split('(')[0] is "INTEGER" or "BIGINT" or "DOUBLE" or "DECIMAL").ToArray();
+        var areNumbers = columns.Select(
+            column => column.Type.Split('(')[0] is "INTEGER" or "BIGINT" or "DOUBLE" or "DECIMAL").ToArray();
         _table = new TextTable(_headers, areNumbers, _sample, screen.Width, fills: !hasAllRows, settings);
         screen.WriteLine(_table.Head);
         foreach (var row in _sample)

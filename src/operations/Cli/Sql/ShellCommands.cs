@@ -71,7 +71,8 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
                 screen.WriteLine($"The output is {GetFormatName(shell.Format)}.");
                 break;
             case ("output", [var format]):
-                shell.Format = ParseFormat(format) ?? throw new ShellException($"'{format}' is no output. There are TABULAR, JSON and CSV.");
+                shell.Format = ParseFormat(format)
+                    ?? throw new ShellException($"'{format}' is no output. There are TABULAR, JSON and CSV.");
                 break;
             case ("run", [_, var file]):
                 await shell.RunScriptAsync(file, cancellation);
@@ -80,7 +81,10 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
                 screen.StopSpool();
                 break;
             case ("spool", []):
-                screen.WriteLine(screen.Spool is { } spool ? $"The session is written into {spool}." : "The session is written into no file.");
+                screen.WriteLine(
+                    screen.Spool is { } spool
+                        ? $"The session is written into {spool}."
+                        : "The session is written into no file.");
                 break;
             case ("spool", [var file]):
                 StartSpool(file);
@@ -127,7 +131,8 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         return quoted.Success ? quoted.Value.Replace("''", "'", StringComparison.Ordinal) : word.Value;
     }
 
-    private static string GetFormatName(OutputFormat format) => format == OutputFormat.Table ? "TABULAR" : format.ToString().ToUpperInvariant();
+    private static string GetFormatName(OutputFormat format) =>
+        format == OutputFormat.Table ? "TABULAR" : format.ToString().ToUpperInvariant();
 
     private void StartSpool(string file)
     {
@@ -141,16 +146,20 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         }
     }
 
-    private void ChangeTableSetting(string setting, string value) => shell.Table = (setting, value.ToUpperInvariant()) switch
-    {
-        ("WRAP", "ON") => shell.Table with { Wraps = true },
-        ("WRAP", "OFF") => shell.Table with { Wraps = false },
-        ("COLUMN-WIDTH", var width) when ushort.TryParse(width, out var number) => shell.Table with { ColumnWidth = number },
-        _ => throw new ShellException("There are: set cli WRAP ON, set cli WRAP OFF, and set cli COLUMN-WIDTH with a number."),
-    };
+    private void ChangeTableSetting(string setting, string value) =>
+        shell.Table = (setting, value.ToUpperInvariant()) switch
+        {
+            ("WRAP", "ON") => shell.Table with { Wraps = true },
+            ("WRAP", "OFF") => shell.Table with { Wraps = false },
+            ("COLUMN-WIDTH", var width) when ushort.TryParse(width, out var number) =>
+                shell.Table with { ColumnWidth = number },
+            _ => throw new ShellException(
+                "There are: set cli WRAP ON, set cli WRAP OFF, and set cli COLUMN-WIDTH with a number."),
+        };
 
     [GeneratedRegex(
-        @"^\s*(help|exit|quit|clear|history|output|run\s+script|spool|server|version|set\s+cli)(\s[^\n]*)?;?\s*$", RegexOptions.IgnoreCase)]
+        @"^\s*(help|exit|quit|clear|history|output|run\s+script|spool|server|version|set\s+cli)(\s[^\n]*)?;?\s*$",
+        RegexOptions.IgnoreCase)]
     private static partial Regex Command();
 
     [GeneratedRegex(@"'((?:[^']|'')*)'|\S+")]

@@ -66,7 +66,9 @@ internal sealed class ShellVariables
         }
     }
 
-    /// <returns>The positions of the first and the last character of the next <c>${name}</c>; null if there is none.</returns>
+    /// <returns>
+    /// The positions of the first and the last character of the next <c>${name}</c>; null if there is none.
+    /// </returns>
     private static (int Start, int End)? FindPlaceholder(string statement, int position)
     {
         var start = statement.IndexOf("${", position, StringComparison.Ordinal);

@@ -40,7 +40,8 @@ public sealed class SqlCommand : ICommand
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         ThrowIfMistypedSubcommand(arguments);
-        var options = new Arguments(arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");
+        var options = new Arguments(
+            arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");
         if (options.Words.Count > 1)
         {
             throw new CommandException($"'{options.Words[1]}' is not expected. Statements stand behind -e, in quotes");
@@ -48,7 +49,8 @@ public sealed class SqlCommand : ICommand
 
         using var pipe = ReferenceEquals(terminal.Output, Console.Out) ? OpenPipe() : null;
         using var screen = new Screen(
-            terminal with { Output = pipe ?? terminal.Output }, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
+            terminal with { Output = pipe ?? terminal.Output },
+            Console.IsOutputRedirected ? null : () => Console.WindowWidth);
         using var shell = OpenShell(options, screen);
         var scripts = ReadScripts(options, screen);
         if (scripts.Count > 0)
@@ -102,7 +104,8 @@ public sealed class SqlCommand : ICommand
         }
 
         return ShellCommands.ParseFormat(output)
-            ?? throw new CommandException($"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}");
+            ?? throw new CommandException(
+                $"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}");
     }
 
     private static SqlShell OpenShell(Arguments options, Screen screen)
@@ -143,7 +146,8 @@ public sealed class SqlCommand : ICommand
         input.CopyTo(bytes);
         try
         {
-            return new StringReader(TextFile.Decode(bytes.ToArray(), Comments.Sql, UserFiles.PrefixWithFileName(Name, screen.WriteError)));
+            return new StringReader(
+                TextFile.Decode(bytes.ToArray(), Comments.Sql, UserFiles.PrefixWithFileName(Name, screen.WriteError)));
         }
         catch (EncodingException e)
         {
@@ -152,7 +156,8 @@ public sealed class SqlCommand : ICommand
     }
 
     /// <summary>
-    /// Opens standard output directly if it is a pipe. Console hides the error when the reader has exited, so a query would run forever.
+    /// Opens standard output directly if it is a pipe. Console hides the error when the reader has exited, so a query
+    /// would run forever.
     /// </summary>
     /// <returns>Null if the output is not a pipe.</returns>
     private static StreamWriter? OpenPipe()
@@ -166,7 +171,8 @@ public sealed class SqlCommand : ICommand
         return output.CanSeek ? null : new StreamWriter(output, new UTF8Encoding(false)) { AutoFlush = true };
     }
 
-    private static async Task<int> RunScriptsAsync(SqlShell shell, Screen screen, IReadOnlyList<(TextReader Text, string? File)> scripts)
+    private static async Task<int> RunScriptsAsync(
+        SqlShell shell, Screen screen, IReadOnlyList<(TextReader Text, string? File)> scripts)
     {
         using var stop = new CancellationTokenSource();
         void HandleStopSignal(PosixSignalContext signal)
@@ -181,7 +187,8 @@ public sealed class SqlCommand : ICommand
         {
             using (script)
             {
-                var exitCode = await RunAndReportErrorsAsync(shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
+                var exitCode = await RunAndReportErrorsAsync(
+                    shell.Server, screen, "milena: ", () => shell.RunAsync(script, file, stop.Token));
                 if (exitCode != ExitCodes.Success)
                 {
                     return exitCode;
@@ -199,7 +206,8 @@ public sealed class SqlCommand : ICommand
 
     private static async Task<int> RunInteractiveAsync(SqlShell shell, Screen screen)
     {
-        await RunAndReportErrorsAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), null, CancellationToken.None));
+        await RunAndReportErrorsAsync(
+            shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), null, CancellationToken.None));
         screen.WriteLine("Statements end with a semicolon. For more: help");
         var completion = new Completion(() => shell.Client);
         await using var editor = new LineEditor(completion);
@@ -209,7 +217,8 @@ public sealed class SqlCommand : ICommand
             if (!string.IsNullOrWhiteSpace(text))
             {
                 shell.History.Add(text);
-                await RunAndReportErrorsAsync(shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), null, interrupt));
+                await RunAndReportErrorsAsync(
+                    shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), null, interrupt));
                 completion.ClearCache();
             }
         }
@@ -233,7 +242,8 @@ public sealed class SqlCommand : ICommand
                     + "For single sign-on, give 'milena login' this address with --sql.");
             return ExitCodes.Failure;
         }
-        catch (Exception e) when (e is SqlClientException or ShellException or InvalidDataException or EncodingException)
+        catch (Exception e)
+            when (e is SqlClientException or ShellException or InvalidDataException or EncodingException)
         {
             screen.WriteError($"{prefix}{e.Message}");
             return ExitCodes.Failure;

@@ -7,8 +7,8 @@ namespace Milena.Cli.Sql;
 
 /// <summary>A session with a SQL server: runs statements one after the other, and writes their results.</summary>
 /// <remarks>
-/// A statement that fails throws: <see cref="SqlClientException"/> from the server, <see cref="HttpRequestException"/> if there is none,
-/// <see cref="ShellException"/> from the session itself.
+/// A statement that fails throws: <see cref="SqlClientException"/> from the server, <see cref="HttpRequestException"/>
+/// if there is none, <see cref="ShellException"/> from the session itself.
 /// </remarks>
 internal sealed partial class SqlShell : IDisposable
 {
@@ -45,7 +45,8 @@ internal sealed partial class SqlShell : IDisposable
     public Uri Server => _http.BaseAddress!;
 
     /// <summary>The client, with the settings of the session.</summary>
-    public SqlClient Client => _properties.Aggregate(_client, (client, property) => client.With(property.Key, property.Value));
+    public SqlClient Client =>
+        _properties.Aggregate(_client, (client, property) => client.With(property.Key, property.Value));
 
     public OutputFormat Format { get; set; }
 
@@ -208,7 +209,8 @@ internal sealed partial class SqlShell : IDisposable
             while (true)
             {
                 var next = rows.MoveNextAsync().AsTask();
-                if (!next.IsCompleted && await Task.WhenAny(next, Task.Delay(RowSampleTimeout, CancellationToken.None)) != next)
+                if (!next.IsCompleted
+                    && await Task.WhenAny(next, Task.Delay(RowSampleTimeout, CancellationToken.None)) != next)
                 {
                     printer.FlushSample();
                 }
@@ -266,7 +268,9 @@ internal sealed partial class SqlShell : IDisposable
         else if (ShowVariables().IsMatch(statement))
         {
             new ResponsePrinter(_screen, Format, Table)
-                .WriteTable(["Variable", "Value"], [.. _variables.All.Select(variable => new[] { variable.Key, variable.Value })]);
+                .WriteTable(
+                    ["Variable", "Value"],
+                    [.. _variables.All.Select(variable => new[] { variable.Key, variable.Value })]);
         }
         else
         {

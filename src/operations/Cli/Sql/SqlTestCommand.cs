@@ -26,7 +26,8 @@ public sealed class SqlTestCommand : ICommand
     {
         if (arguments is [var first, ..])
         {
-            throw new CommandException($"'{first}' is not understood: milena sql test reads its cases from standard input.");
+            throw new CommandException(
+                $"'{first}' is not understood: milena sql test reads its cases from standard input.");
         }
 
         // Read UTF-8, whatever the console's encoding is.

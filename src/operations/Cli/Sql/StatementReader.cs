@@ -5,10 +5,15 @@ using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Divides text into statements, which end with a semicolon, and into the shell's own commands, which may end with their line.</summary>
+/// <summary>
+/// Divides text into statements, which end with a semicolon, and into the shell's own commands, which may end with
+/// their line.
+/// </summary>
 internal static class StatementReader
 {
-    /// <returns>Each statement as soon as it is complete, without the comments before it, and where it begins.</returns>
+    /// <returns>
+    /// Each statement as soon as it is complete, without the comments before it, and where it begins.
+    /// </returns>
     public static async IAsyncEnumerable<(string Text, TextPlace Start)> ReadAsync(
         TextReader text, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
@@ -66,6 +71,7 @@ internal static class StatementReader
             scanner.Read(character);
         }
 
-        return scanner is { Last: ';' or '\0', Place: SqlRegion.Code or SqlRegion.LineComment } || ShellCommands.IsShellCommand(text);
+        return scanner is { Last: ';' or '\0', Place: SqlRegion.Code or SqlRegion.LineComment }
+            || ShellCommands.IsShellCommand(text);
     }
 }

@@ -4,7 +4,9 @@ using PrettyPrompt.Highlighting;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Lays out rows in columns that fit the terminal. Values longer than their column continue on the next line.</summary>
+/// <summary>
+/// Lays out rows in columns that fit the terminal. Values longer than their column continue on the next line.
+/// </summary>
 internal sealed class TextTable
 {
     private const string Separator = " | ";
@@ -48,7 +50,8 @@ internal sealed class TextTable
     }
 
     /// <summary>The names of the columns, and a line below.</summary>
-    public string Head => $"{FormatRow(_headers, isHead: true)}\n-{string.Join("-+-", _widths.Select(width => new string('-', width)))}-";
+    public string Head =>
+        $"{FormatRow(_headers, isHead: true)}\n-{string.Join("-+-", _widths.Select(width => new string('-', width)))}-";
 
     public string FormatRow(IReadOnlyList<string> values) => FormatRow(values, isHead: false);
 

@@ -8,15 +8,22 @@ namespace Milena.Cli.Tables;
 /// <summary>Writes results: tables and sentences for people, or JSON with an object a line for scripts.</summary>
 internal sealed class Output(TextWriter writer, bool isJson)
 {
-    /// <summary>Non-ASCII letters are not escaped. Control characters, which a terminal would interpret, still are.</summary>
-    private static readonly JsonWriterOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    /// <summary>
+    /// Non-ASCII letters are not escaped. Control characters, which a terminal would interpret, still are.
+    /// </summary>
+    private static readonly JsonWriterOptions JsonOptions = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private ArrayBufferWriter<byte>? _buffer;
     private Utf8JsonWriter? _json;
 
     public bool IsJson => isJson;
 
-    /// <summary>A name or value that people read as <paramref name="text"/>. Scripts get the one that a release has published.</summary>
+    /// <summary>
+    /// A name or value that people read as <paramref name="text"/>. Scripts get the one that a release has published.
+    /// </summary>
     public string TextOrJson(string text, string json) => isJson ? json : text;
 
     /// <summary>The rows of a list.</summary>
@@ -51,7 +58,10 @@ internal sealed class Output(TextWriter writer, bool isJson)
         }
 
         using var text = new StringWriter { NewLine = writer.NewLine };
-        var width = fields.Where(field => field.Value is not ITable).Select(field => field.Name.Length).DefaultIfEmpty().Max();
+        var width = fields.Where(field => field.Value is not ITable)
+            .Select(field => field.Name.Length)
+            .DefaultIfEmpty()
+            .Max();
         foreach (var (name, value) in fields)
         {
             if (value is ITable table)

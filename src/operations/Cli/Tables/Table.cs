@@ -127,7 +127,8 @@ internal static class TextWidth
         var width = text.Length;
         foreach (var character in text)
         {
-            // East Asian characters take two columns. So do most characters outside the BMP, which already count as two chars.
+            // East Asian characters take two columns. So do most characters outside the BMP, which already count as two
+            // chars.
             if (IsEastAsianWide(character))
             {
                 width++;

@@ -31,7 +31,8 @@ internal static class TopicChanges
             var configs = Options.ParseAssignments(session.Get(settings)!);
             var newTopics = session.Get(names)
                 .Distinct()
-                .Select(name => new NewTopic(name, session.Get(partitions), session.Get(replicas)) { Configs = configs });
+                .Select(
+                    name => new NewTopic(name, session.Get(partitions), session.Get(replicas)) { Configs = configs });
             var created = await session.Admin.CreateTopicsAsync(newTopics, session.Get(dryRun)).ConfigureAwait(false);
             var verb = session.Get(dryRun) ? "Could create" : "Created";
             foreach (var (name, topic) in created.Values)
@@ -74,7 +75,8 @@ internal static class TopicChanges
             var topic = session.Get(name);
             ConfigChange[] changes =
             [
-                .. Options.ParseAssignments(session.Get(settings)!).Select(assignment => ConfigChange.Set(assignment.Key, assignment.Value)),
+                .. Options.ParseAssignments(session.Get(settings)!)
+                    .Select(assignment => ConfigChange.Set(assignment.Key, assignment.Value)),
                 .. session.Get(resets)!.Select(ConfigChange.Reset)
             ];
             if (changes.Length == 0 && session.Get(partitions) is null)
@@ -84,7 +86,8 @@ internal static class TopicChanges
 
             if (changes.Length > 0)
             {
-                await ConfigCommands.AlterAsync(session, ConfigResource.Topic(topic), changes, yes).ConfigureAwait(false);
+                await ConfigCommands.AlterAsync(session, ConfigResource.Topic(topic), changes, yes)
+                    .ConfigureAwait(false);
             }
 
             var changed = changes.Select(change => change.Name).ToList();
@@ -107,21 +110,26 @@ internal static class TopicChanges
             Description = "only older records: before an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 7d"
         };
         var yes = Options.Yes();
-        return new ClusterCommand("empty", "delete all records of topics, or older ones; the topics keep their settings", async session =>
-        {
-            var topics = await DescribeTopicsAsync(session, session.Get(names)).ConfigureAwait(false);
-            topics.ThrowIfFailed();
-            var newStartOffsets = await FindNewStartOffsetsAsync(session, [.. topics.Values.Values.SelectMany(GetPartitions)], session.Get(before)).ConfigureAwait(false);
-            var loss = await DescribeLossAsync(session, topics.Values.Values, newStartOffsets).ConfigureAwait(false);
-            session.Confirm(yes, $"This deletes {loss}.");
-            var deleted = await session.Admin.DeleteRecordsAsync(newStartOffsets).ConfigureAwait(false);
-            deleted.ThrowIfFailed();
-            foreach (var name in topics.Succeeded)
+        return new ClusterCommand(
+            "empty", "delete all records of topics, or older ones; the topics keep their settings", async session =>
             {
-                var action = session.Has(before) ? "Deleted the older records of" : "Emptied";
-                session.Output.WriteResult($"{action} the topic '{name}'.", ("topic", name));
-            }
-        }) { names, before, yes };
+                var topics = await DescribeTopicsAsync(session, session.Get(names)).ConfigureAwait(false);
+                topics.ThrowIfFailed();
+                var newStartOffsets = await FindNewStartOffsetsAsync(
+                    session,
+                    [.. topics.Values.Values.SelectMany(GetPartitions)],
+                    session.Get(before)).ConfigureAwait(false);
+                var loss =
+                    await DescribeLossAsync(session, topics.Values.Values, newStartOffsets).ConfigureAwait(false);
+                session.Confirm(yes, $"This deletes {loss}.");
+                var deleted = await session.Admin.DeleteRecordsAsync(newStartOffsets).ConfigureAwait(false);
+                deleted.ThrowIfFailed();
+                foreach (var name in topics.Succeeded)
+                {
+                    var action = session.Has(before) ? "Deleted the older records of" : "Emptied";
+                    session.Output.WriteResult($"{action} the topic '{name}'.", ("topic", name));
+                }
+            }) { names, before, yes };
     }
 
     public static ClusterCommand CreateDeleteCommand()
@@ -154,7 +162,8 @@ internal static class TopicChanges
     private static int? NullIfUnknown(int count) => count > 0 ? count : null;
 
     /// <summary>The new start offset of each partition; null to delete all its records.</summary>
-    private static async Task<Dictionary<TopicPartition, long?>> FindNewStartOffsetsAsync(Session session, List<TopicPartition> partitions, string? before)
+    private static async Task<Dictionary<TopicPartition, long?>> FindNewStartOffsetsAsync(
+        Session session, List<TopicPartition> partitions, string? before)
     {
         if (before is null)
         {
@@ -163,7 +172,8 @@ internal static class TopicChanges
 
         var starts = await ListOffsetsAsync(session, partitions, OffsetSpec.Earliest).ConfigureAwait(false);
         var ends = await ListOffsetsAsync(session, partitions, OffsetSpec.Latest).ConfigureAwait(false);
-        long ClampToLog(TopicPartition partition, long offset) => Math.Clamp(offset, starts[partition].Offset ?? 0, ends[partition].Offset ?? 0);
+        long ClampToLog(TopicPartition partition, long offset) =>
+            Math.Clamp(offset, starts[partition].Offset ?? 0, ends[partition].Offset ?? 0);
         if (long.TryParse(before, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
         {
             return partitions.ToDictionary(partition => partition, partition => (long?)ClampToLog(partition, offset));
@@ -177,7 +187,8 @@ internal static class TopicChanges
 
         // If no record has this time or a later one, all are older, so use the end offset.
         var offsetsAtTime = await ListOffsetsAsync(session, partitions, OffsetSpec.At(time)).ConfigureAwait(false);
-        return partitions.ToDictionary(partition => partition, partition => (long?)(offsetsAtTime[partition].Offset ?? ends[partition].Offset));
+        return partitions.ToDictionary(
+            partition => partition, partition => (long?)(offsetsAtTime[partition].Offset ?? ends[partition].Offset));
     }
 
     private static Task<Results<string, TopicDescription>> DescribeTopicsAsync(Session session, string[] names) =>
@@ -186,7 +197,9 @@ internal static class TopicChanges
     /// <summary>Describes what would be deleted, in records and partitions.</summary>
     /// <param name="before">The new start offsets; null if all records are deleted.</param>
     private static async Task<string> DescribeLossAsync(
-        Session session, IEnumerable<TopicDescription> topics, IReadOnlyDictionary<TopicPartition, long?>? before = null)
+        Session session,
+        IEnumerable<TopicDescription> topics,
+        IReadOnlyDictionary<TopicPartition, long?>? before = null)
     {
         var topicList = topics.ToList();
         // Skip partitions without a leader, because the request would wait for them.

@@ -13,12 +13,20 @@ namespace Milena.Cli.Topics;
 /// <summary><c>milena topic</c>: lists, describes and changes topics.</summary>
 internal static class TopicCommands
 {
-    /// <summary>Short, because the health checks of containers list topics, and must not fail for another broker that hangs.</summary>
+    /// <summary>
+    /// Short, because the health checks of containers list topics, and must not fail for another broker that hangs.
+    /// </summary>
     private static readonly TimeSpan ListTimeout = ResponseTimeout.FromSeconds(2);
 
     public static Command Create() => new("topic")
     {
-        CreateListCommand(), CreateDescribeCommand(), TopicChanges.Create(), TopicChanges.CreateAlterCommand(), TopicChanges.CreateEmptyCommand(), TopicChanges.CreateDeleteCommand(), TopicSchedulesCommand.Create(),
+        CreateListCommand(),
+        CreateDescribeCommand(),
+        TopicChanges.Create(),
+        TopicChanges.CreateAlterCommand(),
+        TopicChanges.CreateEmptyCommand(),
+        TopicChanges.CreateDeleteCommand(),
+        TopicSchedulesCommand.Create(),
     };
 
     private static ClusterCommand CreateListCommand()
@@ -29,7 +37,10 @@ internal static class TopicCommands
             Description = "only topics whose names match; * stands for any characters"
         }.Completing(ClusterNames.Topics);
         var internals = new Option<bool>("--internal") { Description = "also the topics that only brokers write to" };
-        var unhealthy = new Option<bool>("--unhealthy") { Description = "only topics that are not confirmed to be healthy" };
+        var unhealthy = new Option<bool>("--unhealthy")
+        {
+            Description = "only topics that are not confirmed to be healthy",
+        };
         var bySize = new Option<bool>("--by-size") { Description = "show sizes, the largest first" };
         return new ClusterCommand("list", "list topics", async session =>
         {
@@ -57,11 +68,14 @@ internal static class TopicCommands
             if (session.Get(bySize))
             {
                 // Only on request: scripts take the end of a line for the health.
-                columns.Add(new("size", topic => sizes.GetValueOrDefault(topic.Name) is { } bytes ? new ByteCount(bytes) : null));
+                columns.Add(
+                    new("size", topic =>
+                        sizes.GetValueOrDefault(topic.Name) is { } bytes ? new ByteCount(bytes) : null));
             }
 
             var emptyMessage = await session
-                .DescribeEmptyAsync(AclResourceType.Topic, listed.Count, GetEmptyMessage(session.Get(unhealthy), listed.Count))
+                .DescribeEmptyAsync(
+                    AclResourceType.Topic, listed.Count, GetEmptyMessage(session.Get(unhealthy), listed.Count))
                 .ConfigureAwait(false);
             session.Output.WriteRows(topics, emptyMessage, columns);
         }, "The size is that of one replica of each partition.") { pattern, internals, unhealthy, bySize };
@@ -83,21 +97,26 @@ internal static class TopicCommands
         return new ClusterCommand("describe", "show the partitions and settings of topics", async session =>
         {
             var described = await session.Admin.DescribeTopicsAsync(session.Get(names)).ConfigureAwait(false);
-            var health = new ClusterHealth(await session.Health.ReadAsync(described.Values.Values).ConfigureAwait(false));
+            var health =
+                new ClusterHealth(await session.Health.ReadAsync(described.Values.Values).ConfigureAwait(false));
             var reachable = health.Facts.ReachablePartitions().ToLookup(partition => partition.Topic);
             foreach (var name in session.Get(names))
             {
                 var topic = described[name];
                 var startsRequest = ListOffsetsAsync(session.Admin, reachable[name], OffsetSpec.Earliest);
                 var endsRequest = ListOffsetsAsync(session.Admin, reachable[name], OffsetSpec.Latest);
-                var settings = await session.Admin.DescribeConfigsAsync(ConfigResource.Topic(name)).ConfigureAwait(false);
+                var settings =
+                    await session.Admin.DescribeConfigsAsync(ConfigResource.Topic(name)).ConfigureAwait(false);
                 var starts = await startsRequest.ConfigureAwait(false);
                 var ends = await endsRequest.ConfigureAwait(false);
-                long? GetStartOffset(PartitionDescription partition) => starts.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
-                long? GetEndOffset(PartitionDescription partition) => ends.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
+                long? GetStartOffset(PartitionDescription partition) =>
+                    starts.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
+                long? GetEndOffset(PartitionDescription partition) =>
+                    ends.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
 
                 // A partition whose offsets are unknown counts as empty.
-                var offsetCount = topic.Partitions.Sum(partition => (GetEndOffset(partition) - GetStartOffset(partition)) ?? 0);
+                var offsetCount = topic.Partitions.Sum(
+                    partition => (GetEndOffset(partition) - GetStartOffset(partition)) ?? 0);
                 session.Output.WriteDetails(
                     ("topic", name),
                     ("id", topic.Id.ToString()),
@@ -117,12 +136,16 @@ internal static class TopicCommands
                         new("setting", setting => setting.Name),
                         new("value", setting => setting.Value))));
             }
-        }, "Settings are those that the topic has of its own; 'milena config describe topic NAME' shows all.") { names };
+        }, "Settings are those that the topic has of its own; 'milena config describe topic NAME' shows all.")
+        {
+            names,
+        };
     }
 
     private static async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsetsAsync(
         AdminClient admin, IEnumerable<TopicPartition> partitions, OffsetSpec spec) =>
-        (await admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec)).ConfigureAwait(false)).Values;
+        (await admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec)).ConfigureAwait(false))
+            .Values;
 
     /// <remarks>Uses no regular expression, because loading the engine takes longer than the command itself.</remarks>
     /// <param name="pattern">Where <c>*</c> stands for any characters; null for all names.</param>

@@ -16,23 +16,29 @@ internal static class TopicSchedulesCommand
     public static ClusterCommand Create()
     {
         var topic = Options.Topic();
-        var max = new Option<int?>("--max", "-n") { HelpName = "N", Description = $"end after N records  (default: {DefaultRows})" };
-        return new ClusterCommand("schedules", "list the pending records of a schedule topic, the earliest first", async session =>
+        var max = new Option<int?>("--max", "-n")
         {
-            if (session.Get(max) is < 1 or > MaxRows)
+            HelpName = "N",
+            Description = $"end after N records  (default: {DefaultRows})",
+        };
+        return new ClusterCommand(
+            "schedules", "list the pending records of a schedule topic, the earliest first", async session =>
             {
-                throw new CommandException($"--max is a number from 1 to {MaxRows}.");
-            }
+                if (session.Get(max) is < 1 or > MaxRows)
+                {
+                    throw new CommandException($"--max is a number from 1 to {MaxRows}.");
+                }
 
-            var pending = await new PendingSchedules(session.Client, session.Get(topic))
-                .ReadAsync(session.Get(max) ?? DefaultRows, session.Stopped).ConfigureAwait(false);
-            session.Output.WriteRows(
-                pending,
-                "No record is pending.",
-                new("due", schedule => DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(schedule.DueMs, 0, MaxTimeMs))),
-                new("partition", schedule => schedule.Partition),
-                new("offset", schedule => schedule.Offset),
-                new("key", schedule => Texts.Read(schedule.Key) ?? $"0x{Convert.ToHexStringLower(schedule.Key)}"));
-        }, "It reads the topic up to its first open transaction, a large one several times. A key that is not text is shown in hex.") { topic, max };
+                var pending = await new PendingSchedules(session.Client, session.Get(topic))
+                    .ReadAsync(session.Get(max) ?? DefaultRows, session.Stopped).ConfigureAwait(false);
+                session.Output.WriteRows(
+                    pending,
+                    "No record is pending.",
+                    new("due", schedule =>
+                        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(schedule.DueMs, 0, MaxTimeMs))),
+                    new("partition", schedule => schedule.Partition),
+                    new("offset", schedule => schedule.Offset),
+                    new("key", schedule => Texts.Read(schedule.Key) ?? $"0x{Convert.ToHexStringLower(schedule.Key)}"));
+            }, "It reads the topic up to its first open transaction, a large one several times. A key that is not text is shown in hex.") { topic, max };
     }
 }

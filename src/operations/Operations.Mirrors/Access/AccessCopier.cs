@@ -7,7 +7,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Access;
 
-/// <summary>Copies access rules, users and quotas. A part that the source refuses to tell becomes a note, and removes nothing here.</summary>
+/// <summary>
+/// Copies access rules, users and quotas. A part that the source refuses to tell becomes a note, and removes nothing
+/// here.
+/// </summary>
 internal sealed class AccessCopier : IMirrorCopier
 {
     public string Kind => "access";
@@ -17,10 +20,14 @@ internal sealed class AccessCopier : IMirrorCopier
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         var rules = await context.Own.Admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false);
-        var policies = (await context.Own.Admin.ListPoliciesAsync(cancellation).ConfigureAwait(false)).Select(entry => entry.Policy).ToList();
+        var policies = (await context.Own.Admin.ListPoliciesAsync(cancellation).ConfigureAwait(false))
+            .Select(entry => entry.Policy)
+            .ToList();
         if (policies.Count == 0)
         {
-            throw new ClientException(ErrorCode.BrokerNotAvailable, $"No broker of this cluster has reported its {AccessPolicy.SuperUsersSetting}.");
+            throw new ClientException(
+                ErrorCode.BrokerNotAvailable,
+                $"No broker of this cluster has reported its {AccessPolicy.SuperUsersSetting}.");
         }
 
         var administrators = policies.SelectMany(policy => policy.SuperUsers)
@@ -28,13 +35,17 @@ internal sealed class AccessCopier : IMirrorCopier
         var isOpen = policies.Exists(policy => policy.AllowWithoutRule);
 
         // Users come last: a user may log in only when the ACLs that restrict it are there.
-        var aclNotes = await CopyUnlessRejectedAsync("access rules", () => CopyRulesAsync(context, rules, isOpen, cancellation)).ConfigureAwait(false);
-        var quotaNotes = await CopyUnlessRejectedAsync("quotas", () => CopyQuotasAsync(context, cancellation)).ConfigureAwait(false);
-        var userNotes = await CopyUnlessRejectedAsync("users", () => UserCopy.RunAsync(context, administrators, cancellation)).ConfigureAwait(false);
+        var aclNotes = await CopyUnlessRejectedAsync(
+            "access rules", () => CopyRulesAsync(context, rules, isOpen, cancellation)).ConfigureAwait(false);
+        var quotaNotes =
+            await CopyUnlessRejectedAsync("quotas", () => CopyQuotasAsync(context, cancellation)).ConfigureAwait(false);
+        var userNotes = await CopyUnlessRejectedAsync(
+            "users", () => UserCopy.RunAsync(context, administrators, cancellation)).ConfigureAwait(false);
         return [.. aclNotes, .. quotaNotes, .. userNotes];
     }
 
-    private static async Task<List<MirrorNote>> CopyUnlessRejectedAsync(string subject, Func<Task<List<MirrorNote>>> copy)
+    private static async Task<List<MirrorNote>> CopyUnlessRejectedAsync(
+        string subject, Func<Task<List<MirrorNote>>> copy)
     {
         try
         {
@@ -42,7 +53,11 @@ internal sealed class AccessCopier : IMirrorCopier
         }
         catch (ClientException e) when (e.Code is ErrorCode.ClusterAuthorizationFailed or ErrorCode.UnsupportedVersion)
         {
-            return [new(subject, $"They are not copied. {e.Message}", IsWarning: e.Code == ErrorCode.ClusterAuthorizationFailed)];
+            return
+            [
+                new(subject, $"They are not copied. {e.Message}", IsWarning: e.Code
+                    == ErrorCode.ClusterAuthorizationFailed),
+            ];
         }
     }
 
@@ -53,28 +68,42 @@ internal sealed class AccessCopier : IMirrorCopier
     {
         const string Subject = "access rules";
         var localAdmin = context.Own.Admin;
-        if (await context.Source.Admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) is not { } sourceRules)
+        if (await context.Source.Admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false)
+            is not { } sourceRules)
         {
             return [new(Subject, "The source has no authorizer, so there are none to copy.")];
         }
 
         if (localRules is null)
         {
-            return [new(Subject, "This cluster has no authorizer, so every client may do everything here. Set authorizer.class.name.", true)];
+            return
+            [
+                new(Subject, "This cluster has no authorizer, so every client may do everything here. Set authorizer.class.name.", true),
+            ];
         }
 
-        var ledger = new Ledger<AclRule>(context, "rule", GetKeyParts, ToLedgerValues(sourceRules), ToLedgerValues(localRules));
+        var ledger =
+            new Ledger<AclRule>(context, "rule", GetKeyParts, ToLedgerValues(sourceRules), ToLedgerValues(localRules));
         var topics = await localAdmin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
         var guard = new RuleGuard(sourceRules, localRules, ledger.MadeHere, isOpen)
         {
-            OwnTopics = [.. topics.Where(topic => !context.Topics.Any(mirrored => mirrored.Id == topic.Id)).Select(topic => topic.Name)],
+            OwnTopics =
+            [
+                .. topics.Where(topic => !context.Topics.Any(mirrored => mirrored.Id == topic.Id))
+                    .Select(topic => topic.Name),
+            ],
             MirroredTopics = [.. context.Topics.Select(topic => topic.Name)],
-            SwitchedTopics = [.. context.Topics.Where(topic => topic.State >= MirrorState.Switched).Select(topic => topic.Name)],
+            SwitchedTopics =
+            [
+                .. context.Topics.Where(topic => topic.State >= MirrorState.Switched).Select(topic => topic.Name),
+            ],
         };
-        var notes = ledger.Differences.ConvertAll(rule => new MirrorNote(RuleText.Of(rule), "It was deleted in this cluster, and stays deleted."));
+        var notes = ledger.Differences.ConvertAll(
+            rule => new MirrorNote(RuleText.Of(rule), "It was deleted in this cluster, and stays deleted."));
         if (isOpen)
         {
-            notes.Add(new(Subject, $"Resources without ACLs are open here, whatever the source does: {AccessPolicy.AllowWithoutRuleSetting}."));
+            notes.Add(
+                new(Subject, $"Resources without ACLs are open here, whatever the source does: {AccessPolicy.AllowWithoutRuleSetting}."));
         }
 
         var changesByObjection = ledger.Changes.ToLookup(change => FindObjection(guard, change));
@@ -91,10 +120,12 @@ internal sealed class AccessCopier : IMirrorCopier
         }
         else if (grants.Count > 0)
         {
-            notes.Add(new(Subject, "Changes that grant permissions wait for those that revoke permissions.", IsWarning: true));
+            notes.Add(
+                new(Subject, "Changes that grant permissions wait for those that revoke permissions.", IsWarning: true));
         }
 
-        notes.AddRange(rejected.Select(entry => new MirrorNote(RuleText.Of(entry.Key), entry.Error.Message, IsWarning: true)));
+        notes.AddRange(
+            rejected.Select(entry => new MirrorNote(RuleText.Of(entry.Key), entry.Error.Message, IsWarning: true)));
         notes.AddRange(sourceRules.Except(ledger.Differences).Select(guard.FindEffectOnOwnTopics).OfType<MirrorNote>());
         return notes;
 
@@ -109,10 +140,16 @@ internal sealed class AccessCopier : IMirrorCopier
             (await localAdmin.CreateAclsAsync([change.Key], cancellation).ConfigureAwait(false)).ThrowIfFailed();
         }
 
-        static Dictionary<AclRule, string> ToLedgerValues(IEnumerable<AclRule> rules) => rules.Distinct().ToDictionary(rule => rule, _ => "present");
+        static Dictionary<AclRule, string> ToLedgerValues(IEnumerable<AclRule> rules) =>
+            rules.Distinct().ToDictionary(rule => rule, _ => "present");
 
         static string?[] GetKeyParts(AclRule rule) =>
-            [$"{rule.ResourceType:D} {rule.Pattern:D} {rule.Operation:D} {rule.Permission:D}", rule.ResourceName, rule.Principal, rule.Host];
+            [
+                $"{rule.ResourceType:D} {rule.Pattern:D} {rule.Operation:D} {rule.Permission:D}",
+                rule.ResourceName,
+                rule.Principal,
+                rule.Host,
+            ];
     }
 
     private static MirrorNote? FindObjection(RuleGuard guard, LedgerChange<AclRule> change) =>
@@ -134,9 +171,12 @@ internal sealed class AccessCopier : IMirrorCopier
             context, "quota", key => [key.Entity.User, key.Entity.ClientId, key.Entity.Ip, key.Name], source, local);
         var rejected = await ledger.ApplyAsync(ledger.Changes, ApplyChangeAsync, cancellation).ConfigureAwait(false);
         var failures = rejected.Select(entry => new MirrorNote(
-            FormatSubject(entry.Key.Entity), $"{entry.Key.Name} is not copied. {entry.Error.Message}", IsWarning: true));
+            FormatSubject(entry.Key.Entity),
+            $"{entry.Key.Name} is not copied. {entry.Error.Message}",
+            IsWarning: true));
         var differences = ledger.Differences.Select(key => new MirrorNote(
-            FormatSubject(key.Entity), $"{key.Name} stays as it was set in this cluster. The source has {source[key]}."));
+            FormatSubject(key.Entity),
+            $"{key.Name} stays as it was set in this cluster. The source has {source[key]}."));
         return [.. failures, .. differences];
 
         Task ApplyChangeAsync(LedgerChange<(QuotaEntity Entity, string Name)> change)
@@ -149,7 +189,8 @@ internal sealed class AccessCopier : IMirrorCopier
         async Task<Dictionary<(QuotaEntity Entity, string Name), string>> ReadQuotasAsync(AdminClient admin)
         {
             Dictionary<(QuotaEntity Entity, string Name), string> quotas = [];
-            foreach (var (entity, limits) in await admin.DescribeQuotasAsync(cancellation: cancellation).ConfigureAwait(false))
+            foreach (var (entity, limits) in await admin.DescribeQuotasAsync(cancellation: cancellation)
+                .ConfigureAwait(false))
             {
                 foreach (var (name, limit) in limits)
                 {

@@ -8,7 +8,8 @@ namespace Milena.Operations.Mirrors.Access;
 /// <summary>Finds the changes of rules that mean something else here than on the source. No I/O.</summary>
 /// <param name="madeHere">The rules of <paramref name="here"/> that the mirror has not copied.</param>
 /// <param name="isOpen">Whether a resource without any rule is open to all here.</param>
-internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<AclRule> here, IReadOnlySet<AclRule> madeHere, bool isOpen)
+internal sealed class RuleGuard(
+    IReadOnlyList<AclRule> source, IReadOnlyList<AclRule> here, IReadOnlySet<AclRule> madeHere, bool isOpen)
 {
     private static readonly MirrorSettings AllTopics = new(new Dictionary<string, string> { ["topics"] = "*" });
 
@@ -19,7 +20,9 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
 
     public HashSet<string> MirroredTopics { get; init; } = [];
 
-    /// <summary>The topics that are cut over or failing back. They belong to this cluster until they follow again.</summary>
+    /// <summary>
+    /// The topics that are cut over or failing back. They belong to this cluster until they follow again.
+    /// </summary>
     public HashSet<string> SwitchedTopics { get; init; } = [];
 
     /// <summary>Whether a rule lets its principal change the rules, or act as a broker.</summary>
@@ -35,16 +38,21 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
     {
         var reason = rule switch
         {
-            { ResourceType: AclResourceType.Cluster, Permission: AclPermission.Deny } => "it could lock out this cluster's administrators",
-            _ when IsAdministrative(rule) || rule.ResourceType == AclResourceType.User => "it would let its user administer this cluster or act as others",
+            { ResourceType: AclResourceType.Cluster, Permission: AclPermission.Deny } =>
+                "it could lock out this cluster's administrators",
+            _ when IsAdministrative(rule) || rule.ResourceType == AclResourceType.User =>
+                "it would let its user administer this cluster or act as others",
             { ResourceType: AclResourceType.Cluster } when isOpen && !here.Any(IsClusterRule) =>
                 "the first ACL for the cluster would lock out all other users",
             { ResourceType: AclResourceType.Cluster } when IsLimitedByUncopiedDenial(rule) =>
                 "an ACL that limits it on the source is not copied",
             _ when IsForTopicIn(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
-            _ when DeniesAllWriters(rule) => "it shuts all writers out of the source, and here they must be let in after the cutover",
-            { Permission: AclPermission.Allow } when IsForTopicIn(rule, OwnTopics) => "this cluster has a topic of its own with this name",
-            { Permission: AclPermission.Allow } when IsForServiceTopic(rule) => "a topic of this name would belong to this cluster's own services",
+            _ when DeniesAllWriters(rule) =>
+                "it shuts all writers out of the source, and here they must be let in after the cutover",
+            { Permission: AclPermission.Allow } when IsForTopicIn(rule, OwnTopics) =>
+                "this cluster has a topic of its own with this name",
+            { Permission: AclPermission.Allow } when IsForServiceTopic(rule) =>
+                "a topic of this name would belong to this cluster's own services",
             _ => null,
         };
         if (reason is null)
@@ -52,11 +60,14 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
             return null;
         }
 
-        // Clients have more permissions here while a denial is missing, unless it only keeps old writers out of the source.
+        // Clients have more permissions here while a denial is missing, unless it only keeps old writers out of the
+        // source.
         var isWriteOnSwitchedTopic = IsForTopicIn(rule, SwitchedTopics) && rule.Operation == AclOperation.Write;
         var isWarning = rule.Permission == AclPermission.Deny && !DeniesAllWriters(rule) && !isWriteOnSwitchedTopic;
         return new MirrorNote(
-            RuleText.Of(rule), $"It is not copied: {reason}. To have it: {RuleText.CommandToAdd(rule)}", IsWarning: isWarning);
+            RuleText.Of(rule),
+            $"It is not copied: {reason}. To have it: {RuleText.CommandToAdd(rule)}",
+            IsWarning: isWarning);
     }
 
     /// <returns>Null if a copied rule that the source no longer has may be deleted here.</returns>
@@ -67,7 +78,8 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
             _ when IsForTopicIn(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
             _ when isOpen && !IsCoveredByRemainingRule(rule) =>
                 $"without any ACL its resource would be open to all ({AccessPolicy.AllowWithoutRuleSetting})",
-            { Permission: AclPermission.Deny } when OverlapsLocalGrant(rule) => "it limits an ACL that was made in this cluster",
+            { Permission: AclPermission.Deny } when OverlapsLocalGrant(rule) =>
+                "it limits an ACL that was made in this cluster",
             _ => null,
         };
         if (reason is null)
@@ -81,7 +93,9 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
             IsWarning: !IsForTopicIn(rule, SwitchedTopics));
     }
 
-    /// <summary>Says where a rule for many topics gives rights to topics of this cluster's own; null where it does not.</summary>
+    /// <summary>
+    /// Says where a rule for many topics gives rights to topics of this cluster's own; null where it does not.
+    /// </summary>
     public MirrorNote? FindEffectOnOwnTopics(AclRule rule)
     {
         var isTopicGrant = rule is { ResourceType: AclResourceType.Topic, Permission: AclPermission.Allow };
@@ -99,7 +113,8 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
             return null;
         }
 
-        return new MirrorNote(RuleText.Of(rule), $"Here it also applies to topics that do not come from the source, such as {example}.");
+        return new MirrorNote(
+            RuleText.Of(rule), $"Here it also applies to topics that do not come from the source, such as {example}.");
     }
 
     private bool IsLimitedByUncopiedDenial(AclRule rule) => source
@@ -114,11 +129,16 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
         .Where(other => other.Permission == AclPermission.Allow && !_source.Contains(other))
         .Any(grant => MayOverlap(rule, grant));
 
-    /// <summary>Services create their topics when they first need them, and keep passwords and statements there.</summary>
-    private bool IsForServiceTopic(AclRule rule) => rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal }
-        && !AllTopics.TakesTopic(rule.ResourceName) && !MirroredTopics.Contains(rule.ResourceName);
+    /// <summary>
+    /// Services create their topics when they first need them, and keep passwords and statements there.
+    /// </summary>
+    private bool IsForServiceTopic(AclRule rule) =>
+        rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal }
+            && !AllTopics.TakesTopic(rule.ResourceName) && !MirroredTopics.Contains(rule.ResourceName);
 
-    /// <summary>Such an ACL fences the source cluster, not a user. A narrower one may be a revocation, which must be copied.</summary>
+    /// <summary>
+    /// Such an ACL fences the source cluster, not a user. A narrower one may be a revocation, which must be copied.
+    /// </summary>
     private static bool DeniesAllWriters(AclRule rule) => rule is
     {
         ResourceType: AclResourceType.Topic,
@@ -131,9 +151,11 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
     private static bool IsClusterRule(AclRule rule) => rule.ResourceType == AclResourceType.Cluster;
 
     private static bool IsForTopicIn(AclRule rule, HashSet<string> topics) =>
-        rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal } && topics.Contains(rule.ResourceName);
+        rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal }
+        && topics.Contains(rule.ResourceName);
 
-    private static bool IsWildcard(AclRule rule) => rule is { Pattern: AclPattern.Literal, ResourceName: AccessRule.Any };
+    private static bool IsWildcard(AclRule rule) =>
+        rule is { Pattern: AclPattern.Literal, ResourceName: AccessRule.Any };
 
     private static bool MatchesResource(AclRule rule, string name)
     {
@@ -175,8 +197,11 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
             return false;
         }
 
-        return first.Principal == second.Principal || IsGroupOrEveryone(first.Principal) || IsGroupOrEveryone(second.Principal);
+        return first.Principal == second.Principal
+            || IsGroupOrEveryone(first.Principal)
+            || IsGroupOrEveryone(second.Principal);
     }
 
-    private static bool IsGroupOrEveryone(string principal) => principal == AccessRule.Everyone || principal.StartsWith("Group:", StringComparison.Ordinal);
+    private static bool IsGroupOrEveryone(string principal) =>
+        principal == AccessRule.Everyone || principal.StartsWith("Group:", StringComparison.Ordinal);
 }

@@ -6,8 +6,11 @@ namespace Milena.Operations.Mirrors.Access;
 /// <summary>Copies the users that log in by SCRAM, or names them where the source does not give their keys.</summary>
 internal static class UserCopy
 {
-    /// <param name="administrators">Principals that administer this cluster. The source neither gives them passwords nor takes them away.</param>
-    public static async Task<List<MirrorNote>> RunAsync(MirrorContext context, IReadOnlySet<string> administrators, CancellationToken cancellation)
+    /// <param name="administrators">
+    /// Principals that administer this cluster. The source neither gives them passwords nor takes them away.
+    /// </param>
+    public static async Task<List<MirrorNote>> RunAsync(
+        MirrorContext context, IReadOnlySet<string> administrators, CancellationToken cancellation)
     {
         var localAdmin = context.Own.Admin;
         Dictionary<(string User, ScramMechanism Mechanism), ScramKeys> source;
@@ -25,9 +28,11 @@ internal static class UserCopy
             context, "user", key => [key.User, $"{key.Mechanism:D}"], ToLedgerValues(source), ToLedgerValues(local));
         var usersWithLocalPassword = ledger.MadeHere.Select(key => key.User).ToHashSet();
         var changesByIsBlocked = ledger.Changes.ToLookup(IsBlocked);
-        var rejected = await ledger.ApplyAsync([.. changesByIsBlocked[false]], ApplyChangeAsync, cancellation).ConfigureAwait(false);
+        var rejected = await ledger.ApplyAsync([.. changesByIsBlocked[false]], ApplyChangeAsync, cancellation)
+            .ConfigureAwait(false);
 
-        var failures = rejected.Select(entry => new MirrorNote(FormatSubject(entry.Key.User), entry.Error.Message, IsWarning: true));
+        var failures = rejected.Select(
+            entry => new MirrorNote(FormatSubject(entry.Key.User), entry.Error.Message, IsWarning: true));
         var divergedKeys = changesByIsBlocked[true].Select(change => change.Key).Concat(ledger.Differences);
         var divergedUsers = divergedKeys.Select(key => key.User).Distinct();
         return [.. failures, .. divergedUsers.Select(ExplainDivergence)];
@@ -55,15 +60,19 @@ internal static class UserCopy
         {
             if (IsAdministrator(user))
             {
-                return new(FormatSubject(user), "It administers this cluster, so its password does not follow the source's.");
+                return new(
+                    FormatSubject(user), "It administers this cluster, so its password does not follow the source's.");
             }
 
-            return new(FormatSubject(user), "Its password was set or deleted in this cluster, and does not follow the source's.");
+            return new(
+                FormatSubject(user),
+                "Its password was set or deleted in this cluster, and does not follow the source's.");
         }
     }
 
     /// <param name="error">Why the source has rejected the request for its users' keys.</param>
-    private static async Task<List<MirrorNote>> ListMissingUsersAsync(MirrorContext context, ErrorCode error, CancellationToken cancellation)
+    private static async Task<List<MirrorNote>> ListMissingUsersAsync(
+        MirrorContext context, ErrorCode error, CancellationToken cancellation)
     {
         var reason = error switch
         {
@@ -74,7 +83,9 @@ internal static class UserCopy
         var localUsers = await context.Own.Admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
         return sourceUsers.Keys.Except(localUsers.Keys)
             .Order(StringComparer.Ordinal)
-            .Select(user => new MirrorNote(FormatSubject(user), $"{reason} Set one here with milena user set.", IsWarning: true))
+            .Select(
+                user => new MirrorNote(
+                    FormatSubject(user), $"{reason} Set one here with milena user set.", IsWarning: true))
             .ToList();
     }
 
@@ -82,7 +93,8 @@ internal static class UserCopy
 
     private static async Task<Dictionary<(string User, ScramMechanism Mechanism), ScramKeys>> ReadScramKeysAsync(
         AdminClient admin, CancellationToken cancellation) =>
-        (await admin.DescribeScramKeysAsync(cancellation).ConfigureAwait(false)).ToDictionary(keys => (keys.User, keys.Mechanism));
+        (await admin.DescribeScramKeysAsync(cancellation).ConfigureAwait(false))
+            .ToDictionary(keys => (keys.User, keys.Mechanism));
 
     private static Dictionary<(string User, ScramMechanism Mechanism), string> ToLedgerValues(
         Dictionary<(string User, ScramMechanism Mechanism), ScramKeys> users) => users.ToDictionary(

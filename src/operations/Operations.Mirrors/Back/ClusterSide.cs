@@ -5,10 +5,15 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>What one of the two clusters says about some topics at the start of a round.</summary>
-/// <remarks>A member throws a <see cref="ClientException"/> for a topic or partition that the cluster has not responded for.</remarks>
+/// <remarks>
+/// A member throws a <see cref="ClientException"/> for a topic or partition that the cluster has not responded for.
+/// </remarks>
 internal sealed class ClusterSide(
-    MilenaClient client, Results<string, TopicDescription> topics, Results<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>> settings,
-    Results<TopicPartition, FoundOffset> starts, Results<TopicPartition, FoundOffset> ends)
+    MilenaClient client,
+    Results<string, TopicDescription> topics,
+    Results<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>> settings,
+    Results<TopicPartition, FoundOffset> starts,
+    Results<TopicPartition, FoundOffset> ends)
 {
     public const string CleanupPolicy = "cleanup.policy";
     public const string DeleteRetention = "delete.retention.ms";
@@ -21,37 +26,52 @@ internal sealed class ClusterSide(
 
     public Results<string, TopicDescription> Topics => topics;
 
-    /// <param name="stableEnds">Whether a partition ends at its first open transaction, and not at its high watermark.</param>
-    public static async Task<ClusterSide> ReadAsync(MilenaClient client, List<string> names, bool stableEnds, CancellationToken cancellation)
+    /// <param name="stableEnds">
+    /// Whether a partition ends at its first open transaction, and not at its high watermark.
+    /// </param>
+    public static async Task<ClusterSide> ReadAsync(
+        MilenaClient client, List<string> names, bool stableEnds, CancellationToken cancellation)
     {
         var topics = await client.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
         var partitions =
-            topics.Values.Values.SelectMany(topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Name, partition.Partition))
+            topics.Values.Values.SelectMany(
+                topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Name, partition.Partition))
             .ToList();
         var settings = client.Admin.DescribeConfigsAsync(
             topics.Succeeded.Select(ConfigResource.Topic),
-            [CleanupPolicy, DeleteRetention, MaxMessageBytes, RetentionBytes, RetentionTime, TimestampType, KeyIndexes.ConditionalOnlySetting],
+            [
+                CleanupPolicy, DeleteRetention, MaxMessageBytes, RetentionBytes, RetentionTime, TimestampType,
+                KeyIndexes.ConditionalOnlySetting,
+            ],
             cancellation: cancellation);
-        var starts = client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), false, cancellation);
-        var ends = client.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), stableEnds, cancellation);
+        var starts = client.Admin.ListOffsetsAsync(
+            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), false, cancellation);
+        var ends = client.Admin.ListOffsetsAsync(
+            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), stableEnds, cancellation);
         await Task.WhenAll(settings, starts, ends);
         return new ClusterSide(client, topics, await settings, await starts, await ends);
     }
 
     public int GetPartitionCount(string topic) => topics[topic].Partitions.Count;
 
-    /// <summary>0 for a partition that the topic does not have here. The same holds for <see cref="GetEndOffset"/>.</summary>
+    /// <summary>
+    /// 0 for a partition that the topic does not have here. The same holds for <see cref="GetEndOffset"/>.
+    /// </summary>
     public long GetStartOffset(TopicPartition partition) => GetOffset(starts, partition);
 
     public long GetEndOffset(TopicPartition partition) => GetOffset(ends, partition);
 
-    public string? FindSetting(string topic, string name) => settings[ConfigResource.Topic(topic)].GetValueOrDefault(name)?.Value;
+    public string? FindSetting(string topic, string name) =>
+        settings[ConfigResource.Topic(topic)].GetValueOrDefault(name)?.Value;
 
     /// <summary>Null if the setting is missing, or negative for no limit.</summary>
     public long? FindLimit(string topic, string name) =>
-        long.TryParse(FindSetting(topic, name), NumberStyles.None, CultureInfo.InvariantCulture, out var limit) ? limit : null;
+        long.TryParse(FindSetting(topic, name), NumberStyles.None, CultureInfo.InvariantCulture, out var limit)
+            ? limit
+            : null;
 
-    public bool HasPolicy(string topic, string policy) => FindSetting(topic, CleanupPolicy)?.Contains(policy, StringComparison.Ordinal) == true;
+    public bool HasPolicy(string topic, string policy) =>
+        FindSetting(topic, CleanupPolicy)?.Contains(policy, StringComparison.Ordinal) == true;
 
     public PartitionLink CreateLink(TopicPartition partition, int lane)
     {
@@ -69,6 +89,7 @@ internal sealed class ClusterSide(
             return 0;
         }
 
-        return offsets[partition].Offset ?? throw new ClientException(ErrorCode.OffsetNotAvailable, $"The offsets of {partition} are not known.");
+        return offsets[partition].Offset
+            ?? throw new ClientException(ErrorCode.OffsetNotAvailable, $"The offsets of {partition} are not known.");
     }
 }

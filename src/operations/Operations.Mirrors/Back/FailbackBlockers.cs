@@ -3,10 +3,14 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>What settings, retention and compaction mean for the failback of a topic. Each member gives a sentence, or null.</summary>
+/// <summary>
+/// What settings, retention and compaction mean for the failback of a topic. Each member gives a sentence, or null.
+/// </summary>
 internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 {
-    /// <summary>Each offset that compaction has removed costs the source an empty transaction, of some milliseconds.</summary>
+    /// <summary>
+    /// Each offset that compaction has removed costs the source an empty transaction, of some milliseconds.
+    /// </summary>
     private const long MaxGaps = 100_000;
 
     /// <summary>The part of a time limit after which operators are warned.</summary>
@@ -38,7 +42,9 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
         }
     }
 
-    /// <summary>A gap may have held a tombstone, without which the source would keep a key that was deleted here.</summary>
+    /// <summary>
+    /// A gap may have held a tombstone, without which the source would keep a key that was deleted here.
+    /// </summary>
     public string? OfGaps
     {
         get
@@ -56,7 +62,8 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 
     /// <summary>Whether all pending batches must be scanned to know if the source can take them.</summary>
     public bool NeedsSurvey => round.Own.HasPolicy(Name, "compact")
-        || round.Source.FindLimit(Name, ClusterSide.MaxMessageBytes) < round.Own.FindLimit(Name, ClusterSide.MaxMessageBytes);
+        || round.Source.FindLimit(Name, ClusterSide.MaxMessageBytes)
+            < round.Own.FindLimit(Name, ClusterSide.MaxMessageBytes);
 
     public string? CheckSurvey(TopicPartition partition, (long Missing, int LargestBytes) survey)
     {

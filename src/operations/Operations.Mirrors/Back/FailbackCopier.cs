@@ -3,7 +3,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Sends the records of cut-over topics to the source, and hands the topics back. It only reads until failback is requested.</summary>
+/// <summary>
+/// Sends the records of cut-over topics to the source, and hands the topics back. It only reads until failback is
+/// requested.
+/// </summary>
 internal sealed class FailbackCopier : IMirrorCopier
 {
     public const string Back = RoundKinds.Back;
@@ -22,7 +25,8 @@ internal sealed class FailbackCopier : IMirrorCopier
     {
         _rate ??= new ByteRate(context.Settings.MaxBytesPerSecond, context.Time);
         var topics = context.Topics.Where(topic => topic.State >= MirrorState.Switched && !topic.IsPaused).ToList();
-        _topics = topics.Select(GetCutoverKey).ToDictionary(key => key, key => _topics.GetValueOrDefault(key) ?? new TopicReturn(_rate, context.Time));
+        _topics = topics.Select(GetCutoverKey)
+            .ToDictionary(key => key, key => _topics.GetValueOrDefault(key) ?? new TopicReturn(_rate, context.Time));
         _isBusy = false;
         var dueTopics = topics.FindAll(topic => _topics[GetCutoverKey(topic)].IsDue(topic));
         if (dueTopics.Count > 0)
@@ -39,25 +43,30 @@ internal sealed class FailbackCopier : IMirrorCopier
     }
 
     /// <summary>A cutover has nothing to wait for here.</summary>
-    public Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) => Task.CompletedTask;
+    public Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
+        Task.CompletedTask;
 
     /// <returns>The topics that are ready to be handed back.</returns>
-    private async Task<List<MirrorTopic>> RunRoundAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
+    private async Task<List<MirrorTopic>> RunRoundAsync(
+        MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
         // The final ends are read first, so that the round's own ends are not below them.
         var ends = await ReadFinalEndOffsetsAsync(context, topics, cancellation);
         var round = await FailbackRound.BeginAsync(context, topics.ConvertAll(topic => topic.Name), cancellation);
         var results = await Task.WhenAll(topics.Shuffle().Select(async topic =>
         {
-            var isComplete = await _topics[GetCutoverKey(topic)].RunAsync(topic, round, ends.GetValueOrDefault(topic.Id), cancellation);
+            var isComplete = await _topics[GetCutoverKey(topic)].RunAsync(
+                topic, round, ends.GetValueOrDefault(topic.Id), cancellation);
             return isComplete ? topic : null;
         }));
         return results.OfType<MirrorTopic>().ToList();
     }
 
-    private async Task HandBackTopicsAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
+    private async Task HandBackTopicsAsync(
+        MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
-        // A group that has members on the source refuses offsets for as long as they run, so it must not delay the topics.
+        // A group that has members on the source refuses offsets for as long as they run, so it must not delay the
+        // topics.
         var rejected = await Groups.OffsetReturn.RunAsync(context, topics, positions: null, cancellation);
         string? note = null;
         if (rejected is [var first, ..])
@@ -74,11 +83,15 @@ internal sealed class FailbackCopier : IMirrorCopier
 
     private static (Guid, DateTimeOffset) GetCutoverKey(MirrorTopic topic) => (topic.Id, topic.SwitchedAt);
 
-    /// <summary>The ends of the topics that are handed back, where all leaders have shut writers out and no transaction is open.</summary>
+    /// <summary>
+    /// The ends of the topics that are handed back, where all leaders have shut writers out and no transaction is open.
+    /// </summary>
     private static async Task<Dictionary<Guid, List<long>>> ReadFinalEndOffsetsAsync(
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
-        var epochs = topics.Where(topic => topic.State == MirrorState.HandingBack).Select(topic => (topic.Id, topic.Epoch)).ToHashSet();
+        var epochs = topics.Where(topic => topic.State == MirrorState.HandingBack)
+            .Select(topic => (topic.Id, topic.Epoch))
+            .ToHashSet();
         if (epochs.Count == 0)
         {
             return [];
@@ -91,7 +104,8 @@ internal sealed class FailbackCopier : IMirrorCopier
     }
 
     private static bool HasFinalEnds(MirrorTopic topic) =>
-        topic.Partitions.Count(partition => partition is { IsSealed: true, HasOpenTransaction: false }) == topic.PartitionCount;
+        topic.Partitions.Count(partition => partition is { IsSealed: true, HasOpenTransaction: false })
+        == topic.PartitionCount;
 
     private static List<long> GetEndOffsets(MirrorTopic topic) =>
         topic.Partitions.OrderBy(partition => partition.Partition).Select(partition => partition.EndOffset).ToList();

@@ -3,7 +3,9 @@ using Milena.Client;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>What the topics of one round share: the facts about both clusters, and the lanes on which partitions take turns.</summary>
+/// <summary>
+/// What the topics of one round share: the facts about both clusters, and the lanes on which partitions take turns.
+/// </summary>
 /// <param name="hasEpochs">Whether each transaction on the source has an epoch of its own.</param>
 internal sealed class FailbackRound(MirrorContext context, ClusterSide source, ClusterSide own, bool hasEpochs)
 {
@@ -26,11 +28,13 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
     /// <summary>Whether partitions that have not had their turn should leave it to the next round.</summary>
     public bool IsOver => context.Time.GetElapsedTime(_startedAt) > MaxDuration;
 
-    public static async Task<FailbackRound> BeginAsync(MirrorContext context, List<string> topics, CancellationToken cancellation)
+    public static async Task<FailbackRound> BeginAsync(
+        MirrorContext context, List<string> topics, CancellationToken cancellation)
     {
         var source = await ClusterSide.ReadAsync(context.Source, topics, stableEnds: false, cancellation);
         var own = await ClusterSide.ReadAsync(context.Own, topics, stableEnds: true, cancellation);
-        return new FailbackRound(context, source, own, await SourceTransactions.HasEpochsAsync(context.Source, cancellation));
+        return new FailbackRound(
+            context, source, own, await SourceTransactions.HasEpochsAsync(context.Source, cancellation));
     }
 
     public async Task RunInLaneAsync(Func<int, Task> work, CancellationToken cancellation)
@@ -46,7 +50,10 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
         }
     }
 
-    /// <summary>A lane selects connections. Its number is fixed, so that rounds reuse them, and negative, so that no consumer has it.</summary>
+    /// <summary>
+    /// A lane selects connections. Its number is fixed, so that rounds reuse them, and negative, so that no consumer
+    /// has it.
+    /// </summary>
     private static Channel<int> OpenLanes()
     {
         var lanes = Channel.CreateBounded<int>(LaneCount);

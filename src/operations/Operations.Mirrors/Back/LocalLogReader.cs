@@ -2,7 +2,9 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Reads our partition forwards, in batches that a producer may send: markers, and records with consecutive offsets.</summary>
+/// <summary>
+/// Reads our partition forwards, in batches that a producer may send: markers, and records with consecutive offsets.
+/// </summary>
 /// <param name="start">The log start offset.</param>
 internal sealed class LocalLogReader(PartitionLink link, long start, long stableEnd)
 {
@@ -14,7 +16,8 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     public long StableEnd => stableEnd;
 
     /// <summary>
-    /// The first batch that ends after an offset. It begins later if compaction or retention has removed that offset. Offsets must not go back.
+    /// The first batch that ends after an offset. It begins later if compaction or retention has removed that offset.
+    /// Offsets must not go back.
     /// </summary>
     /// <returns>Null at the last stable offset.</returns>
     public async Task<StoredBatch?> ReadBatchFromAsync(long offset, CancellationToken cancellation)
@@ -43,7 +46,9 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
         }
     }
 
-    /// <summary>The batch that <see cref="ReadBatchFromAsync"/> has returned, and those behind it that need no further fetch.</summary>
+    /// <summary>
+    /// The batch that <see cref="ReadBatchFromAsync"/> has returned, and those behind it that need no further fetch.
+    /// </summary>
     public IEnumerable<StoredBatch> GetBufferedBatches()
     {
         for (var index = 0; index < _unpacked.Count || TryUnpackNextBatch(); index++)
@@ -52,7 +57,9 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
         }
     }
 
-    /// <summary>Reads a range, and tells how many of its offsets compaction has removed, and the size of its largest batch.</summary>
+    /// <summary>
+    /// Reads a range, and tells how many of its offsets compaction has removed, and the size of its largest batch.
+    /// </summary>
     public async Task<(long Missing, int LargestBytes)> SurveyAsync(long from, long end, CancellationToken cancellation)
     {
         var missing = 0L;

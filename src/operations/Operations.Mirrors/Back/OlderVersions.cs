@@ -6,10 +6,19 @@ namespace Milena.Operations.Mirrors.Back;
 /// <summary>Sends requests whose newest versions mean something else, or are for brokers alone.</summary>
 internal static class OlderVersions
 {
-    /// <summary>Asks in the newest common version up to <paramref name="newest"/>. The response must have no byte fields.</summary>
-    /// <exception cref="NotSupportedException">An older version is needed, and the connection is not one over TCP.</exception>
+    /// <summary>
+    /// Asks in the newest common version up to <paramref name="newest"/>. The response must have no byte fields.
+    /// </summary>
+    /// <exception cref="NotSupportedException">
+    /// An older version is needed, and the connection is not one over TCP.
+    /// </exception>
     public static async Task<T> RequestAsync<T>(
-        IBrokerConnection connection, ApiKey key, short newest, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+        IBrokerConnection connection,
+        ApiKey key,
+        short newest,
+        IRequestMessage request,
+        TimeSpan timeout,
+        CancellationToken cancellation)
         where T : IResponseMessage
     {
         if (connection.VersionOf(key) <= newest)
@@ -20,7 +29,8 @@ internal static class OlderVersions
 
         if (connection is not WireConnection wire)
         {
-            throw new NotSupportedException($"Version {newest} of {key} needs a connection to the source's Kafka port.");
+            throw new NotSupportedException(
+                $"Version {newest} of {key} needs a connection to the source's Kafka port.");
         }
 
         using var olderResponse = await wire.AskAsync<T>(key, newest, request, timeout, cancellation);

@@ -40,12 +40,16 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
     }
 }
 
-/// <summary>When one partition may write: in turns, within the rate limit, and without leaving transactions open for long.</summary>
+/// <summary>
+/// When one partition may write: in turns, within the rate limit, and without leaving transactions open for long.
+/// </summary>
 internal sealed class Pace(ByteRate rate, TimeProvider time)
 {
     private static readonly TimeSpan MaxTurn = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a turn lasts at most while a transaction is open. The source aborts one that stays open for 15 minutes.</summary>
+    /// <summary>
+    /// How long a turn lasts at most while a transaction is open. The source aborts one that stays open for 15 minutes.
+    /// </summary>
     private static readonly TimeSpan MaxTurnInTransaction = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(3);

@@ -6,15 +6,23 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>A whole record batch, as it lies in a log.</summary>
-/// <param name="IsAborted">Whether its records belong to an aborted transaction. Only a fetch of stable batches knows that.</param>
-internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMemory<byte> Bytes, bool IsAborted = false)
+/// <param name="IsAborted">
+/// Whether its records belong to an aborted transaction. Only a fetch of stable batches knows that.
+/// </param>
+internal readonly record struct StoredBatch(
+    RecordBatchHeader Header, ReadOnlyMemory<byte> Bytes, bool IsAborted = false)
 {
     /// <summary>How a marker ends its transaction; null for other batches.</summary>
-    public ControlRecordType? Outcome => Header.IsControl && EndTransactionMarker.TryRead(Bytes.Span, out var marker) ? marker.Type : null;
+    public ControlRecordType? Outcome =>
+        Header.IsControl && EndTransactionMarker.TryRead(Bytes.Span, out var marker) ? marker.Type : null;
 }
 
-/// <summary>Reads and writes whole batches at the leader of one partition. It never retries: a new link finds a new leader.</summary>
-/// <param name="lane">The connections to use. Links that work at the same time need different lanes, because a fetch may wait.</param>
+/// <summary>
+/// Reads and writes whole batches at the leader of one partition. It never retries: a new link finds a new leader.
+/// </summary>
+/// <param name="lane">
+/// The connections to use. Links that work at the same time need different lanes, because a fetch may wait.
+/// </param>
 internal sealed class PartitionLink(MilenaClient client, TopicDescription topic, int partition, int lane)
 {
     private const int FetchBytes = 1 << 20;
@@ -28,17 +36,24 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 
     public int Lane => lane;
 
-    /// <summary>Whether the topic rejects producers. Batches are then sent as in a restore, with their offsets.</summary>
+    /// <summary>
+    /// Whether the topic rejects producers. Batches are then sent as in a restore, with their offsets.
+    /// </summary>
     public bool IsConditionalOnly { get; init; }
 
-    private int Leader => topic.Partitions[partition].Leader ?? throw new ClientException(ErrorCode.LeaderNotAvailable, $"{Name} has no leader.");
+    private int Leader =>
+        topic.Partitions[partition].Leader
+        ?? throw new ClientException(ErrorCode.LeaderNotAvailable, $"{Name} has no leader.");
 
     /// <summary>The next batches, from the one that covers an offset. Empty at and beyond the high watermark.</summary>
     /// <param name="wait">How long the broker may wait for a batch to arrive.</param>
     public Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, CancellationToken cancellation) =>
         FetchAsync(offset, wait, readCommitted: false, cancellation);
 
-    /// <summary>As <see cref="FetchAsync(long, TimeSpan, CancellationToken)"/> up to the last stable offset, with aborted batches marked.</summary>
+    /// <summary>
+    /// As <see cref="FetchAsync(long, TimeSpan, CancellationToken)"/> up to the last stable offset, with aborted
+    /// batches marked.
+    /// </summary>
     public Task<List<StoredBatch>> FetchStableAsync(long offset, CancellationToken cancellation) =>
         FetchAsync(offset, TimeSpan.Zero, readCommitted: true, cancellation);
 
@@ -55,13 +70,21 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     }
 
     /// <summary>Sends batches in order, without waiting for the responses in between.</summary>
-    /// <returns>For each batch, the base offset that it got. A task fails with a <see cref="ClientException"/> if its batch is refused.</returns>
+    /// <returns>
+    /// For each batch, the base offset that it got. A task fails with a <see cref="ClientException"/> if its batch is
+    /// refused.
+    /// </returns>
     public async Task<List<Task<long>>> ProduceAsync(
         IEnumerable<byte[]> batches, string? transactionalId, bool hasEpochs, CancellationToken cancellation)
     {
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
         var maxVersion = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
-        return [.. batches.Select(batch => IsConditionalOnly ? RestoreBatchAsync(connection, batch, cancellation) : ProduceBatchAsync(batch))];
+        return
+        [
+            .. batches.Select(
+                batch =>
+                    IsConditionalOnly ? RestoreBatchAsync(connection, batch, cancellation) : ProduceBatchAsync(batch)),
+        ];
 
         async Task<long> ProduceBatchAsync(byte[] batch)
         {
@@ -72,21 +95,31 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                 Acks = -1,
                 TimeoutMs = (int)Cluster.Options.RequestTimeout.TotalMilliseconds,
                 TopicData =
-                    [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = new(batch) }] }],
+                    [
+                        new()
+                        {
+                            Name = topic.Name,
+                            TopicId = topic.Id,
+                            PartitionData = [new() { Index = partition, Records = new(batch) }],
+                        },
+                    ],
             };
             var response = await OlderVersions.RequestAsync<ProduceResponse>(
                 connection, ApiKey.Produce, maxVersion, request, Cluster.Options.RequestTimeout, cancellation);
             var result = response.Responses.Single().PartitionResponses.Single();
             if (result.ErrorCode != ErrorCode.None)
             {
-                throw new ClientException(result.ErrorCode, $"The source rejects a batch: {result.ErrorCode}. {result.ErrorMessage}".TrimEnd());
+                throw new ClientException(
+                    result.ErrorCode,
+                    $"The source rejects a batch: {result.ErrorCode}. {result.ErrorMessage}".TrimEnd());
             }
 
             return result.BaseOffset;
         }
     }
 
-    private async Task<long> RestoreBatchAsync(IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
+    private async Task<long> RestoreBatchAsync(
+        IBrokerConnection connection, byte[] batch, CancellationToken cancellation)
     {
         var timeout = Cluster.Options.RequestTimeout;
         var request = new RestoreRecordsRequest
@@ -96,7 +129,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
             PartitionIndex = partition,
             Records = new(batch),
         };
-        using var response = await connection.AskAsync<RestoreRecordsResponse>(ApiKey.RestoreRecords, request, timeout, cancellation);
+        using var response =
+            await connection.AskAsync<RestoreRecordsResponse>(ApiKey.RestoreRecords, request, timeout, cancellation);
         var error = response.Message.ErrorCode;
         var reason = response.Message.ErrorMessage;
         if (error == ErrorCode.TopicAuthorizationFailed)
@@ -112,7 +146,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         return header.BaseOffset;
     }
 
-    private async Task<List<StoredBatch>> FetchAsync(long offset, TimeSpan wait, bool readCommitted, CancellationToken cancellation)
+    private async Task<List<StoredBatch>> FetchAsync(
+        long offset, TimeSpan wait, bool readCommitted, CancellationToken cancellation)
     {
         var request = new FetchRequest
         {
@@ -126,12 +161,16 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                 {
                     Topic = topic.Name,
                     TopicId = topic.Id,
-                    Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes }],
+                    Partitions =
+                    [
+                        new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes },
+                    ],
                 },
             ],
         };
         using var response = await Cluster.RequestAsync<FetchResponse>(
-            Leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation, Cluster.Options.RequestTimeout + wait, lane);
+            Leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation, Cluster.Options.RequestTimeout + wait,
+            lane);
         var data = response.Message.Responses.SelectMany(topicResponse => topicResponse.Partitions).FirstOrDefault();
         var error = data?.ErrorCode ?? response.Message.ErrorCode;
         if (data is null || error != ErrorCode.None)
@@ -145,7 +184,8 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     private List<StoredBatch> ParseBatches(FetchResponse.PartitionData data, long from)
     {
         ReadOnlyMemory<byte> bytes = data.Records.Memory.ToArray();
-        var abortedAhead = new Queue<FetchResponse.AbortedTransaction>((data.AbortedTransactions ?? []).OrderBy(aborted => aborted.FirstOffset));
+        var abortedAhead = new Queue<FetchResponse.AbortedTransaction>(
+            (data.AbortedTransactions ?? []).OrderBy(aborted => aborted.FirstOffset));
         HashSet<long> abortingProducers = [];
         List<StoredBatch> batches = [];
         while (bytes.Length >= RecordBatchHeader.Size)

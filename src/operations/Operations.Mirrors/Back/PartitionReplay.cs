@@ -5,12 +5,18 @@ namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>Writes our batches to the source for one turn, each at the offset that it has here.</summary>
 /// <remarks>
-/// Every request is one that another supervisor at the same offset would send too, and that the source carries out once. After any surprise,
-/// the source's log says how far the replay is.
+/// Every request is one that another supervisor at the same offset would send too, and that the source carries out
+/// once. After any surprise, the source's log says how far the replay is.
 /// </remarks>
 /// <param name="gapsError">Why offsets that compaction has removed must not be filled; null if they may.</param>
 internal sealed class PartitionReplay(
-    SourceTail tail, TailCheck check, PartitionLink source, LocalLogReader own, SourceTransactions transactions, Pace pace, string? gapsError)
+    SourceTail tail,
+    TailCheck check,
+    PartitionLink source,
+    LocalLogReader own,
+    SourceTransactions transactions,
+    Pace pace,
+    string? gapsError)
 {
     /// <summary>Brokers recognize a repetition of a producer's last five batches.</summary>
     private const int MaxInFlight = 5;
@@ -36,7 +42,8 @@ internal sealed class PartitionReplay(
             var isGap = batch.Header.BaseOffset > tail.Next;
             if ((isGap || batch.Header.IsTransactional) && !transactions.HasEpochs && !pace.IsAlone)
             {
-                // Without epochs, the source cannot tell a late request of another supervisor from one about the slot's next transaction.
+                // Without epochs, the source cannot tell a late request of another supervisor from one about the slot's
+                // next transaction.
                 return;
             }
 
@@ -113,7 +120,9 @@ internal sealed class PartitionReplay(
     }
 
     /// <summary>Makes the source write a marker.</summary>
-    /// <param name="open">The writer of the transaction that it ends; null for a marker that only takes an offset.</param>
+    /// <param name="open">
+    /// The writer of the transaction that it ends; null for a marker that only takes an offset.
+    /// </param>
     private async Task WriteMarkerAsync(Writer? open, bool commits, CancellationToken cancellation)
     {
         if ((open ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
@@ -137,11 +146,13 @@ internal sealed class PartitionReplay(
     }
 
     /// <summary>Writes the next batch, and with it those that follow from the same producer.</summary>
-    private async Task WriteBatchesAsync(RecordBatchHeader first, bool commits, long end, CancellationToken cancellation)
+    private async Task WriteBatchesAsync(
+        RecordBatchHeader first, bool commits, long end, CancellationToken cancellation)
     {
         if (first.BaseOffset != tail.Next)
         {
-            throw new MirrorRejectedException($"{source.Name}: the source's log ends at offset {tail.Next}, in the middle of a batch of ours.");
+            throw new MirrorRejectedException(
+                $"{source.Name}: the source's log ends at offset {tail.Next}, in the middle of a batch of ours.");
         }
 
         if (first.IsTransactional && source.IsConditionalOnly)
@@ -161,7 +172,8 @@ internal sealed class PartitionReplay(
             await transactions.AddAsync(writer, cancellation);
         }
 
-        // A source that does not know the producer takes any sequence, and so a second batch in place of a first that has failed.
+        // A source that does not know the producer takes any sequence, and so a second batch in place of a first that
+        // has failed.
         List<(RecordBatchHeader Header, byte[] Bytes)> batches = [];
         var offset = first.BaseOffset;
         var maxBatches = _lastWriter == writer.Id ? MaxInFlight : 1;
@@ -175,7 +187,9 @@ internal sealed class PartitionReplay(
             }
 
             var sequence = RecordBatchHeader.AddSequence(writer.Sequence, (int)(offset - first.BaseOffset));
-            batches.Add((header with { ProducerId = writer.Id, ProducerEpoch = writer.Epoch, BaseSequence = sequence }, bytes.ToArray()));
+            batches.Add(
+                (header with { ProducerId = writer.Id, ProducerEpoch = writer.Epoch, BaseSequence = sequence },
+                    bytes.ToArray()));
             offset = header.NextOffset;
         }
 
@@ -188,7 +202,9 @@ internal sealed class PartitionReplay(
             var assignedOffset = await response;
             if (assignedOffset != header.BaseOffset)
             {
-                throw new ClientException(ErrorCode.OffsetOutOfRange, $"The source has put the batch of offset {header.BaseOffset} at {assignedOffset}.");
+                throw new ClientException(
+                    ErrorCode.OffsetOutOfRange,
+                    $"The source has put the batch of offset {header.BaseOffset} at {assignedOffset}.");
             }
 
             tail.Add(header, writer.Slot, first.ProducerId);

@@ -4,9 +4,12 @@ namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>The failback of one partition, from round to round.</summary>
 /// <param name="switchOffset">Where the partition ended at the cutover.</param>
-/// <param name="checkpoint">An offset up to which a supervisor has found both logs to agree, with no transaction open.</param>
+/// <param name="checkpoint">
+/// An offset up to which a supervisor has found both logs to agree, with no transaction open.
+/// </param>
 /// <param name="isForced">Whether the cutover has aborted the transactions that were open.</param>
-internal sealed class PartitionReturn(TopicPartition name, long switchOffset, long checkpoint, Pace pace, bool isForced = false)
+internal sealed class PartitionReturn(
+    TopicPartition name, long switchOffset, long checkpoint, Pace pace, bool isForced = false)
 {
     private SourceTail? _tail;
 
@@ -32,7 +35,8 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
             var ownEnd = round.Own.GetEndOffset(name);
             if (ownEnd < Next)
             {
-                throw new MirrorRejectedException($"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {Next}.");
+                throw new MirrorRejectedException(
+                    $"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {Next}.");
             }
 
             if (end < Next)
@@ -75,7 +79,8 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     }
 
     /// <summary>Gives the partition its turn, if records wait.</summary>
-    public async Task FlowAsync(FailbackRound round, int lane, FailbackBlockers obstacles, CancellationToken cancellation)
+    public async Task FlowAsync(
+        FailbackRound round, int lane, FailbackBlockers obstacles, CancellationToken cancellation)
     {
         var end = round.Own.GetEndOffset(name);
         if (Next >= end || (round.IsOver && !_tail!.HasOpenTransaction))
@@ -85,10 +90,12 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
 
         var (check, source, own, transactions) = OpenLinks(round, lane);
         pace.BeginTurn();
-        await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.OfGaps).RunAsync(end, cancellation);
+        await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.OfGaps)
+            .RunAsync(end, cancellation);
     }
 
-    public Task<(long Missing, int LargestBytes)> SurveyAsync(FailbackRound round, int lane, CancellationToken cancellation) =>
+    public Task<(long Missing, int LargestBytes)> SurveyAsync(
+        FailbackRound round, int lane, CancellationToken cancellation) =>
         OpenLocalLog(round, lane).SurveyAsync(Next, round.Own.GetEndOffset(name), cancellation);
 
     private async Task<SourceTail> CreateTailAsync(FailbackRound round, int lane, CancellationToken cancellation)
@@ -99,7 +106,8 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
         if (Next == switchOffset)
         {
             var first = Math.Max(start, round.Own.GetStartOffset(name));
-            await TailCheck.CompareEndsAsync(source, round.Own.CreateLink(name, lane), first, Next, isForced, cancellation);
+            await TailCheck.CompareEndsAsync(
+                source, round.Own.CreateLink(name, lane), first, Next, isForced, cancellation);
         }
 
         if (Next > start && await source.FindBatchAtAsync(Next - 1, cancellation) is { } last)
@@ -113,7 +121,8 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     private LocalLogReader OpenLocalLog(FailbackRound round, int lane) =>
         new(round.Own.CreateLink(name, lane), round.Own.GetStartOffset(name), round.Own.GetEndOffset(name));
 
-    private (TailCheck Check, PartitionLink Source, LocalLogReader Own, SourceTransactions Transactions) OpenLinks(FailbackRound round, int lane)
+    private (TailCheck Check, PartitionLink Source, LocalLogReader Own, SourceTransactions Transactions) OpenLinks(
+        FailbackRound round, int lane)
     {
         var source = round.Source.CreateLink(name, lane);
         var own = OpenLocalLog(round, lane);

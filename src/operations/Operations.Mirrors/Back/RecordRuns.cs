@@ -2,10 +2,16 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Undoes what a broker did to a batch and refuses from a producer: gaps between offsets, a delete horizon, the append time.</summary>
+/// <summary>
+/// Undoes what a broker did to a batch and refuses from a producer: gaps between offsets, a delete horizon, the append
+/// time.
+/// </summary>
 internal static class RecordRuns
 {
-    /// <summary>The batch itself if a producer may send it; otherwise one batch for each run of consecutive records, in the same codec.</summary>
+    /// <summary>
+    /// The batch itself if a producer may send it; otherwise one batch for each run of consecutive records, in the same
+    /// codec.
+    /// </summary>
     /// <exception cref="InvalidDataException">The records cannot be read.</exception>
     public static List<StoredBatch> Of(StoredBatch batch)
     {
@@ -19,7 +25,8 @@ internal static class RecordRuns
         }
 
         var compressed = batch.Bytes.Span[RecordBatchHeader.Size..];
-        if (!Compression.TryDecompress(header.Codec, compressed, Compression.MaxDecompressedBound, out var decompressed, out var reason))
+        if (!Compression.TryDecompress(
+            header.Codec, compressed, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
             throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be read: {reason}");
         }
@@ -29,7 +36,8 @@ internal static class RecordRuns
         List<StoredBatch> runs = [];
         var run = header with
         {
-            Attributes = (short)(header.Attributes & ~(RecordBatchHeader.DeleteHorizonBit | RecordBatchHeader.TimestampTypeBit)),
+            Attributes = (short)(header.Attributes
+                & ~(RecordBatchHeader.DeleteHorizonBit | RecordBatchHeader.TimestampTypeBit)),
             RecordCount = 0,
         };
         var reader = new RecordReader(section.Span);
@@ -40,7 +48,13 @@ internal static class RecordRuns
             if (run.RecordCount == 0 || offset != run.NextOffset)
             {
                 FinishRun(run, records, runs);
-                run = run with { BaseOffset = offset, BaseTimestamp = timestamp, MaxTimestamp = timestamp, RecordCount = 0 };
+                run = run with
+                {
+                    BaseOffset = offset,
+                    BaseTimestamp = timestamp,
+                    MaxTimestamp = timestamp,
+                    RecordCount = 0,
+                };
             }
 
             AppendRecord(section.Span[at..reader.Position], timestamp - run.BaseTimestamp, run.RecordCount, records);
@@ -62,7 +76,8 @@ internal static class RecordRuns
     }
 
     /// <summary>Copies a record with other deltas. Key, value and headers keep their bytes.</summary>
-    private static void AppendRecord(ReadOnlySpan<byte> record, long timestampDelta, int offsetDelta, PooledBytes records)
+    private static void AppendRecord(
+        ReadOnlySpan<byte> record, long timestampDelta, int offsetDelta, PooledBytes records)
     {
         var at = 0;
         _ = Varint.TryReadInt32(record, ref at, out _);
@@ -71,7 +86,8 @@ internal static class RecordRuns
         _ = Varint.TryReadInt32(record, ref at, out _);
         var rest = record[at..];
         var free = records.Free(Varint.MaxBytes32 + 1 + Varint.MaxBytes64 + Varint.MaxBytes32);
-        var written = Varint.WriteInt32(free, 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(offsetDelta) + rest.Length);
+        var written = Varint.WriteInt32(
+            free, 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(offsetDelta) + rest.Length);
         free[written++] = attributes;
         written += Varint.WriteInt64(free[written..], timestampDelta);
         written += Varint.WriteInt32(free[written..], offsetDelta);

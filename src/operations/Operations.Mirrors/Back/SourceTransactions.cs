@@ -6,8 +6,8 @@ namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>One of a partition's transactional ids on the source.</summary>
 /// <param name="Commits">
-/// Whether its transactions commit. The id keeps that outcome known after their records are gone here. Null for the ids of versions up to 0.3.0,
-/// whose open transactions are still continued.
+/// Whether its transactions commit. The id keeps that outcome known after their records are gone here. Null for the ids
+/// of versions up to 0.3.0, whose open transactions are still continued.
 /// </param>
 internal readonly record struct Slot(bool? Commits, int Number);
 
@@ -16,9 +16,13 @@ internal readonly record struct Slot(bool? Commits, int Number);
 /// <param name="Sequence">That of its next record.</param>
 internal readonly record struct Writer(Slot? Slot, long Id, short Epoch, int Sequence);
 
-/// <summary>The transactional ids with which one partition's transactions are replayed: a numbered slot for each that is open at a time.</summary>
+/// <summary>
+/// The transactional ids with which one partition's transactions are replayed: a numbered slot for each that is open at
+/// a time.
+/// </summary>
 /// <remarks>
-/// An id is never taken over with InitProducerId, which would abort its open transaction. All supervisors share its producer id and epoch.
+/// An id is never taken over with InitProducerId, which would abort its open transaction. All supervisors share its
+/// producer id and epoch.
 /// </remarks>
 /// <param name="hasEpochs">Whether each transaction on the source has an epoch of its own (KIP-890).</param>
 internal sealed class SourceTransactions(AdminClient admin, PartitionLink source, bool hasEpochs)
@@ -30,7 +34,9 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     private const short LastEndWithoutEpochs = 4;
     private const short WithEpochs = 2;
 
-    /// <summary>Kafka's default of <c>transaction.max.timeout.ms</c>. It is halved until the source accepts it.</summary>
+    /// <summary>
+    /// Kafka's default of <c>transaction.max.timeout.ms</c>. It is halved until the source accepts it.
+    /// </summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(15);
 
     private readonly Dictionary<Slot, CoordinatorConnection> _coordinators = [];
@@ -41,8 +47,10 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     /// <summary>Asks a cluster whether each transaction has an epoch of its own.</summary>
     public static async Task<bool> HasEpochsAsync(MilenaClient client, CancellationToken cancellation)
     {
-        using var response = await client.Cluster.QueryAnyAsync<ApiVersionsResponse>(ApiKey.ApiVersions, Wire.BrokerVersions.Request(), cancellation);
-        return response.Message.FinalizedFeatures.Exists(feature => feature is { Name: "transaction.version", MaxVersionLevel: >= WithEpochs });
+        using var response = await client.Cluster.QueryAnyAsync<ApiVersionsResponse>(
+            ApiKey.ApiVersions, Wire.BrokerVersions.Request(), cancellation);
+        return response.Message.FinalizedFeatures.Exists(
+            feature => feature is { Name: "transaction.version", MaxVersionLevel: >= WithEpochs });
     }
 
     public string IdOf(Slot slot)
@@ -73,8 +81,13 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         return _slots.TryGetValue(producerId, out var known) ? known : null;
     }
 
-    /// <summary>The producer of a slot in which the caller knows no open transaction. Creates the transactional id if needed.</summary>
-    /// <remarks>Another supervisor may have used the slot meanwhile: the caller must look at the source's log again before it writes.</remarks>
+    /// <summary>
+    /// The producer of a slot in which the caller knows no open transaction. Creates the transactional id if needed.
+    /// </summary>
+    /// <remarks>
+    /// Another supervisor may have used the slot meanwhile: the caller must look at the source's log again before it
+    /// writes.
+    /// </remarks>
     public async Task<Writer> FindAsync(Slot slot, CancellationToken cancellation)
     {
         if (await DescribeTransactionAsync(slot, cancellation) is not { } found)
@@ -91,9 +104,11 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
 
         var writer = new Writer(slot, found.ProducerId, (short)found.ProducerEpoch, 0);
 
-        // The sequence goes on if the last transaction had the same epoch, as it may have had before the source was upgraded.
+        // The sequence goes on if the last transaction had the same epoch, as it may have had before the source was
+        // upgraded.
         var producers = (await admin.DescribeProducersAsync([source.Name], cancellation))[source.Name];
-        return producers.FirstOrDefault(producer => producer.ProducerId == writer.Id && producer.ProducerEpoch == writer.Epoch) switch
+        return producers.FirstOrDefault(
+            producer => producer.ProducerId == writer.Id && producer.ProducerEpoch == writer.Epoch) switch
         {
             { TransactionStart: not null } => throw CreateBusyError(slot),
             { LastSequence: { } last } => writer with { Sequence = RecordBatchHeader.AddSequence(last, 1) },
@@ -102,33 +117,41 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     }
 
     /// <summary>Adds the partition to the writer's transaction, so that its end writes a marker there.</summary>
-    public Task AddAsync(Writer writer, CancellationToken cancellation) => SendToCoordinatorAsync<AddPartitionsToTxnResponse>(
-        writer.Slot!.Value,
-        ApiKey.AddPartitionsToTxn,
-        LastAddForClients,
-        new AddPartitionsToTxnRequest
-        {
-            V3AndBelowTransactionalId = IdOf(writer.Slot.Value),
-            V3AndBelowProducerId = writer.Id,
-            V3AndBelowProducerEpoch = writer.Epoch,
-            V3AndBelowTopics = [new() { Name = source.Name.Topic, Partitions = [source.Name.Partition] }],
-        },
-        response => response.ResultsByTopicV3AndBelow.Single().ResultsByPartition.Single().PartitionErrorCode,
-        cancellation);
+    public Task AddAsync(Writer writer, CancellationToken cancellation) =>
+        SendToCoordinatorAsync<AddPartitionsToTxnResponse>(
+            writer.Slot!.Value,
+            ApiKey.AddPartitionsToTxn,
+            LastAddForClients,
+            new AddPartitionsToTxnRequest
+            {
+                V3AndBelowTransactionalId = IdOf(writer.Slot.Value),
+                V3AndBelowProducerId = writer.Id,
+                V3AndBelowProducerEpoch = writer.Epoch,
+                V3AndBelowTopics = [new() { Name = source.Name.Topic, Partitions = [source.Name.Partition] }],
+            },
+            response => response.ResultsByTopicV3AndBelow.Single().ResultsByPartition.Single().PartitionErrorCode,
+            cancellation);
 
     /// <summary>Commits or aborts. The marker follows later.</summary>
     /// <returns>The writer of the slot's next transaction.</returns>
     public async Task<Writer> EndAsync(Writer writer, bool commit, CancellationToken cancellation)
     {
         var slot = writer.Slot!.Value;
-        var request = new EndTxnRequest { TransactionalId = IdOf(slot), ProducerId = writer.Id, ProducerEpoch = writer.Epoch, Committed = commit };
+        var request = new EndTxnRequest
+        {
+            TransactionalId = IdOf(slot),
+            ProducerId = writer.Id,
+            ProducerEpoch = writer.Epoch,
+            Committed = commit,
+        };
         var maxVersion = hasEpochs ? short.MaxValue : LastEndWithoutEpochs;
         var response = await SendToCoordinatorAsync<EndTxnResponse>(
             slot, ApiKey.EndTxn, maxVersion, request, txnResponse => txnResponse.ErrorCode, cancellation);
         return hasEpochs ? new Writer(slot, response.ProducerId, response.ProducerEpoch, 0) : writer;
     }
 
-    private ClientException CreateBusyError(Slot slot) => new(ErrorCode.ConcurrentTransactions, $"The transaction of '{IdOf(slot)}' is still under way.");
+    private ClientException CreateBusyError(Slot slot) =>
+        new(ErrorCode.ConcurrentTransactions, $"The transaction of '{IdOf(slot)}' is still under way.");
 
     private async Task<TransactionDescription?> DescribeTransactionAsync(Slot slot, CancellationToken cancellation)
     {
@@ -141,8 +164,8 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     {
         for (var timeout = MaxTimeout; ; timeout /= 2)
         {
-            // A request that names a producer creates an unknown id (KIP-360), and is refused for a known id that has another producer.
-            // So a supervisor that comes second changes nothing.
+            // A request that names a producer creates an unknown id (KIP-360), and is refused for a known id that has
+            // another producer. So a supervisor that comes second changes nothing.
             var request = new InitProducerIdRequest
             {
                 TransactionalId = IdOf(slot),
@@ -152,7 +175,8 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
             };
             try
             {
-                await SendToCoordinatorAsync<InitProducerIdResponse>(slot, ApiKey.InitProducerId, short.MaxValue, request, response => response.ErrorCode,
+                await SendToCoordinatorAsync<InitProducerIdResponse>(
+                    slot, ApiKey.InitProducerId, short.MaxValue, request, response => response.ErrorCode,
                     cancellation);
                 return;
             }
@@ -160,31 +184,42 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
             {
                 return;
             }
-            catch (ClientException e) when (e.Code == ErrorCode.InvalidTransactionTimeout && timeout > TimeSpan.FromSeconds(1))
+            catch (ClientException e)
+                when (e.Code == ErrorCode.InvalidTransactionTimeout && timeout > TimeSpan.FromSeconds(1))
             {
                 continue;
             }
         }
     }
 
-    /// <summary>Asks once: before a request is repeated, the caller must see whether another supervisor has gone on.</summary>
+    /// <summary>
+    /// Asks once: before a request is repeated, the caller must see whether another supervisor has gone on.
+    /// </summary>
     private async Task<T> SendToCoordinatorAsync<T>(
-        Slot slot, ApiKey key, short maxVersion, IRequestMessage request, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
+        Slot slot,
+        ApiKey key,
+        short maxVersion,
+        IRequestMessage request,
+        Func<T, ErrorCode> errorOf,
+        CancellationToken cancellation)
         where T : IResponseMessage
     {
         if (!_coordinators.TryGetValue(slot, out var coordinator))
         {
-            coordinator = new CoordinatorConnection(source.Cluster, IdOf(slot), source.Lane, CoordinatorKind.Transaction);
+            coordinator = new CoordinatorConnection(
+                source.Cluster, IdOf(slot), source.Lane, CoordinatorKind.Transaction);
             _coordinators[slot] = coordinator;
         }
 
         var broker = await coordinator.LocateAsync(cancellation);
         var connection = await source.Cluster.ConnectAsync(broker, ConnectionUse.Calls, cancellation, source.Lane);
-        var result = await OlderVersions.RequestAsync<T>(connection, key, maxVersion, request, source.Cluster.Options.RequestTimeout, cancellation);
+        var result = await OlderVersions.RequestAsync<T>(
+            connection, key, maxVersion, request, source.Cluster.Options.RequestTimeout, cancellation);
         var error = errorOf(result);
         if (error != ErrorCode.None)
         {
-            throw new ClientException(error, $"The source responds to {key} for the transactional id '{IdOf(slot)}' with {error}.");
+            throw new ClientException(
+                error, $"The source responds to {key} for the transactional id '{IdOf(slot)}' with {error}.");
         }
 
         return result;

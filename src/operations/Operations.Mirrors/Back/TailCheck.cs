@@ -2,12 +2,20 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Reads what the source has beyond a <see cref="SourceTail"/>, and accepts it only if it is the replay of our log.</summary>
-internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogReader own, SourceTransactions transactions)
+/// <summary>
+/// Reads what the source has beyond a <see cref="SourceTail"/>, and accepts it only if it is the replay of our log.
+/// </summary>
+internal sealed class TailCheck(
+    SourceTail tail, PartitionLink source, LocalLogReader own, SourceTransactions transactions)
 {
-    /// <summary>Compares the last markers before the cutover: a forced one may have aborted a transaction that the source has continued.</summary>
+    /// <summary>
+    /// Compares the last markers before the cutover: a forced one may have aborted a transaction that the source has
+    /// continued.
+    /// </summary>
     /// <param name="first">The lowest offset that both clusters still have.</param>
-    /// <param name="isForced">Whether the markers may be our own. An offset that the source has compacted away may then have held anything.</param>
+    /// <param name="isForced">
+    /// Whether the markers may be our own. An offset that the source has compacted away may then have held anything.
+    /// </param>
     /// <exception cref="MirrorRejectedException">The logs differ.</exception>
     public static async Task CompareEndsAsync(
         PartitionLink source, PartitionLink own, long first, long end, bool isForced, CancellationToken cancellation)
@@ -29,7 +37,9 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
         }
     }
 
-    /// <exception cref="MirrorRejectedException">A transaction is open on the source that the replay cannot continue.</exception>
+    /// <exception cref="MirrorRejectedException">
+    /// A transaction is open on the source that the replay cannot continue.
+    /// </exception>
     public static void RejectStrays(SourceTail tail, TopicPartition name)
     {
         if (tail.FindStray() is not { } stray)
@@ -39,15 +49,21 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
 
         if (stray.Writer.Slot is null)
         {
-            throw CreateDivergenceError(tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
+            throw CreateDivergenceError(
+                tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
         }
 
-        throw CreateDivergenceError(tail, name, $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
+        throw CreateDivergenceError(
+            tail,
+            name,
+            $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
     }
 
     /// <summary>Moves the tail to the source's high watermark.</summary>
     /// <param name="wait">How long to wait for a first batch. With a wait, one response is read.</param>
-    /// <exception cref="MirrorRejectedException">The source has something that is not our replay. The tail stays before it.</exception>
+    /// <exception cref="MirrorRejectedException">
+    /// The source has something that is not our replay. The tail stays before it.
+    /// </exception>
     public async Task FollowAsync(TimeSpan wait, CancellationToken cancellation)
     {
         List<StoredBatch> batches;
@@ -79,7 +95,8 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
             return;
         }
 
-        // A batch without records is what the source's compaction has left. If it still names a producer, that tells whose it was.
+        // A batch without records is what the source's compaction has left. If it still names a producer, that tells
+        // whose it was.
         if (header.RecordCount == 0 && (header.IsControl || !header.HasProducerId))
         {
             tail.Pass(header);
@@ -106,7 +123,8 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
             return;
         }
 
-        // A transactional id gets a new producer id when its epochs are used up, so the batches of a former one are known by their content.
+        // A transactional id gets a new producer id when its epochs are used up, so the batches of a former one are
+        // known by their content.
         var slot = await transactions.SlotOfAsync(header.ProducerId, cancellation);
         var isOtherKindHere = ours is { Header.IsTransactional: false } or { Header.IsControl: true };
         var isUnknownProducer = slot is null && !HasSameOffsetsAndTimestamp(header, ours?.Header);
@@ -119,7 +137,8 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
     }
 
     private static bool HasSameOffsetsAndTimestamp(RecordBatchHeader batch, RecordBatchHeader? ours) =>
-        (batch.BaseOffset, batch.LastOffset, batch.MaxTimestamp) == (ours?.BaseOffset, ours?.LastOffset, ours?.MaxTimestamp);
+        (batch.BaseOffset, batch.LastOffset, batch.MaxTimestamp)
+        == (ours?.BaseOffset, ours?.LastOffset, ours?.MaxTimestamp);
 
     private void CheckMarker(StoredBatch marker, StoredBatch? ours)
     {

@@ -5,7 +5,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>The failback of one topic since its cutover: watches whether it is open, and lets the records flow once that is asked for.</summary>
+/// <summary>
+/// The failback of one topic since its cutover: watches whether it is open, and lets the records flow once that is
+/// asked for.
+/// </summary>
 internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 {
     private const int PartitionsPerMark = 1000;
@@ -30,11 +33,13 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     /// <summary>Whether the last round has moved records, and more wait.</summary>
     public bool IsBusy { get; private set; }
 
-    public bool IsDue(MirrorTopic topic) => topic.Epoch != _pause.Epoch || time.GetElapsedTime(_pause.Since) >= _pause.Length;
+    public bool IsDue(MirrorTopic topic) =>
+        topic.Epoch != _pause.Epoch || time.GetElapsedTime(_pause.Since) >= _pause.Length;
 
     /// <param name="finalEnds">Our ends by partition, if writers are shut out and no transaction is open.</param>
     /// <returns>Whether the source has all records up to those ends.</returns>
-    public async Task<bool> RunAsync(MirrorTopic topic, FailbackRound round, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
+    public async Task<bool> RunAsync(
+        MirrorTopic topic, FailbackRound round, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
     {
         var began = time.GetTimestamp();
         var isRequested = topic.State != MirrorState.Switched;
@@ -71,7 +76,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isRequested);
             if (finalEnds is not null)
             {
-                await round.Context.MoveAsync([topic], MirrorState.Returning, $"It takes writes again. {Note.Text}", cancellation);
+                await round.Context.MoveAsync(
+                    [topic], MirrorState.Returning, $"It takes writes again. {Note.Text}", cancellation);
             }
         }
         catch (Exception e) when (e is ClientException || Errors.IsLostConnection(e))
@@ -87,7 +93,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
         finally
         {
-            round.Context.VerifiedEnds[topic.Id] = (topic.SwitchedAt, _partitions.ConvertAll(partition => partition.Settled));
+            round.Context.VerifiedEnds[topic.Id] = (topic.SwitchedAt,
+                _partitions.ConvertAll(partition => partition.Settled));
         }
 
         return false;
@@ -106,12 +113,15 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     }
 
     /// <summary>Whether only an operator can remove the cause, if anybody can.</summary>
-    private static bool IsPermanent(Exception error) => error is MirrorRejectedException or NotSupportedException or ClientException
-    {
-        Code: ErrorCode.TopicAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
-            or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp
-            or ErrorCode.PolicyViolation or ErrorCode.UnsupportedVersion,
-    };
+    private static bool IsPermanent(Exception error) =>
+        error is MirrorRejectedException or NotSupportedException or ClientException
+        {
+            Code: ErrorCode.TopicAuthorizationFailed or ErrorCode.TransactionalIdAuthorizationFailed
+                or ErrorCode.ClusterAuthorizationFailed
+                or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord
+                or ErrorCode.InvalidTimestamp
+                or ErrorCode.PolicyViolation or ErrorCode.UnsupportedVersion,
+        };
 
     private static void ThrowIfBlocked(string? obstacle)
     {
@@ -123,7 +133,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 
     private static string GetCheckpointMarkName(int chunk) => $"back.{chunk}";
 
-    private async Task<MirrorNote?> CheckFailbackPossibleAsync(MirrorTopic topic, FailbackRound round, FailbackBlockers obstacles, CancellationToken cancellation)
+    private async Task<MirrorNote?> CheckFailbackPossibleAsync(
+        MirrorTopic topic, FailbackRound round, FailbackBlockers obstacles, CancellationToken cancellation)
     {
         _isCleared = false;
         try
@@ -132,7 +143,10 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
         catch (MirrorRejectedException e)
         {
-            return new MirrorNote(topic.Name, $"The source differs from this cluster, so records cannot flow back. {e.Message}", IsWarning: true);
+            return new MirrorNote(
+                topic.Name,
+                $"The source differs from this cluster, so records cannot flow back. {e.Message}",
+                IsWarning: true);
         }
 
         _partitions.ForEach(partition => ThrowIfBlocked(obstacles.CheckRetention(partition.Name, partition.Next)));
@@ -160,7 +174,11 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     }
 
     private async Task<MirrorNote> ReplayToSourceAsync(
-        MirrorTopic topic, FailbackRound round, FailbackBlockers obstacles, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
+        MirrorTopic topic,
+        FailbackRound round,
+        FailbackBlockers obstacles,
+        IReadOnlyList<long>? finalEnds,
+        CancellationToken cancellation)
     {
         if (!_isCleared)
         {
@@ -221,14 +239,19 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    private long CountPendingRecords(FailbackRound round) => _partitions.Sum(partition => Math.Max(0, round.Own.GetEndOffset(partition.Name) - partition.Next));
+    private long CountPendingRecords(FailbackRound round) =>
+        _partitions.Sum(partition => Math.Max(0, round.Own.GetEndOffset(partition.Name) - partition.Next));
 
     /// <summary>Lets all partitions work to the end, in a new order each time, and throws the worst error.</summary>
-    private async Task ForEachPartitionAsync(FailbackRound round, Func<PartitionReturn, int, Task> work, CancellationToken cancellation)
+    private async Task ForEachPartitionAsync(
+        FailbackRound round, Func<PartitionReturn, int, Task> work, CancellationToken cancellation)
     {
-        var all = Task.WhenAll(_partitions.Shuffle().Select(partition => round.RunInLaneAsync(lane => work(partition, lane), cancellation)));
+        var all = Task.WhenAll(
+            _partitions.Shuffle()
+                .Select(partition => round.RunInLaneAsync(lane => work(partition, lane), cancellation)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var permanentError = all.Exception?.InnerExceptions.Where(IsPermanent).MinBy(error => error.Message, StringComparer.Ordinal);
+        var permanentError =
+            all.Exception?.InnerExceptions.Where(IsPermanent).MinBy(error => error.Message, StringComparer.Ordinal);
         await (permanentError is null ? all : Task.FromException(permanentError));
     }
 
@@ -261,7 +284,9 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
 
         var marks = _partitions.Select(partition => partition.Settled).Chunk(PartitionsPerMark)
-            .Select((offsets, chunk) => KeyValuePair.Create(GetCheckpointMarkName(chunk), (string?)string.Join(',', offsets)))
+            .Select(
+                (offsets, chunk) =>
+                    KeyValuePair.Create(GetCheckpointMarkName(chunk), (string?)string.Join(',', offsets)))
             .Where(mark => topic.Marks.GetValueOrDefault(mark.Key) != mark.Value).ToDictionary();
         if (marks.Count > 0)
         {

@@ -7,7 +7,9 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Guesses which topics a group's application writes its results to. Kafka's protocol does not tell. No I/O.</summary>
+/// <summary>
+/// Guesses which topics a group's application writes its results to. Kafka's protocol does not tell. No I/O.
+/// </summary>
 internal static partial class GroupOutputs
 {
     public const string SinkPrefix = "connect-";
@@ -50,22 +52,31 @@ internal static partial class GroupOutputs
         }
 
         bool IsInternal(string topic) => IsRepartition(group, topic)
-            || (topic.StartsWith($"{group}-", StringComparison.Ordinal) && topic.EndsWith("-changelog", StringComparison.Ordinal));
+            || (topic.StartsWith($"{group}-", StringComparison.Ordinal)
+                && topic.EndsWith("-changelog", StringComparison.Ordinal));
     }
 
-    /// <summary>Whether a topic carries records from one subtopology of the group to another, as those of a foreign-key join do too.</summary>
+    /// <summary>
+    /// Whether a topic carries records from one subtopology of the group to another, as those of a foreign-key join do
+    /// too.
+    /// </summary>
     public static bool IsRepartition(string group, string topic) =>
         topic.StartsWith($"{group}-", StringComparison.Ordinal) && RepartitionSuffix().IsMatch(topic);
 
     /// <summary>
-    /// Kafka Streams commits, in Base64, a version of 1 or 2 and the partition's time in 8 bytes. Milena's library begins with the task's time.
+    /// Kafka Streams commits, in Base64, a version of 1 or 2 and the partition's time in 8 bytes. Milena's library
+    /// begins with the task's time.
     /// </summary>
-    private static bool IsStreamsMetadata(string metadata) => TaskTime().IsMatch(metadata) || IsKafkaStreamsMetadata(metadata);
+    private static bool IsStreamsMetadata(string metadata) =>
+        TaskTime().IsMatch(metadata) || IsKafkaStreamsMetadata(metadata);
 
     private static bool IsKafkaStreamsMetadata(string metadata) =>
-        Base64.IsValid(metadata, out var length) && length > sizeof(long) && Convert.FromBase64String(metadata)[0] is 1 or 2;
+        Base64.IsValid(metadata, out var length)
+        && length > sizeof(long)
+        && Convert.FromBase64String(metadata)[0] is 1 or 2;
 
-    [GeneratedRegex("-(repartition|subscription-(registration|response)-topic|SUBSCRIPTION-(REGISTRATION|RESPONSE)-[0-9]+-topic)$")]
+    [GeneratedRegex(
+        "-(repartition|subscription-(registration|response)-topic|SUBSCRIPTION-(REGISTRATION|RESPONSE)-[0-9]+-topic)$")]
     private static partial Regex RepartitionSuffix();
 
     [GeneratedRegex("^time=-?[0-9]+( |$)")]

@@ -7,8 +7,13 @@ using Offsets = System.Collections.Generic.IReadOnlyDictionary<Milena.Model.Topi
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Holds the offsets of groups back, from pass to pass, until their results have arrived. Not thread-safe.</summary>
-/// <remarks>A new instance knows no released offsets. Those that are stored here were released by an earlier one, and stay meanwhile.</remarks>
+/// <summary>
+/// Holds the offsets of groups back, from pass to pass, until their results have arrived. Not thread-safe.
+/// </summary>
+/// <remarks>
+/// A new instance knows no released offsets. Those that are stored here were released by an earlier one, and stay
+/// meanwhile.
+/// </remarks>
 internal sealed class GroupPositions
 {
     private readonly Dictionary<string, TrackedGroup> _groups = [];
@@ -18,12 +23,18 @@ internal sealed class GroupPositions
     /// <param name="onlyLost">Takes results that are still on their way as arrived.</param>
     /// <returns>For each group that is held back, its released offsets.</returns>
     public async Task<Dictionary<string, Offsets>> HoldAsync(
-        MirrorContext context, IEnumerable<LocalGroup> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
-        IReadOnlyCollection<string>? outputs, bool onlyLost, CancellationToken cancellation)
+        MirrorContext context,
+        IEnumerable<LocalGroup> groups,
+        Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
+        IReadOnlyCollection<string>? outputs,
+        bool onlyLost,
+        CancellationToken cancellation)
     {
         var detachedTopics = context.Topics.Where(topic => topic.HasLeftSource()).ToList();
         var forced = detachedTopics.Where(topic => topic.IsForced).Select(topic => topic.Name).ToHashSet();
-        var switched = detachedTopics.Where(topic => topic.State != MirrorState.Sealing).Select(topic => topic.Name).ToHashSet();
+        var switched = detachedTopics.Where(topic => topic.State != MirrorState.Sealing)
+            .Select(topic => topic.Name)
+            .ToHashSet();
         var changed = new List<(LocalGroup Here, TrackedGroup Tracked)>();
         List<MissingRecords>? backlog = null;
         foreach (var group in groups)
@@ -43,14 +54,19 @@ internal sealed class GroupPositions
                 continue;
             }
 
-            backlog ??= await Backlog.ReadAsync(context, onlyLost ? detachedTopics.ConvertAll(topic => topic.Name) : outputs, cancellation);
+            backlog ??= await Backlog.ReadAsync(
+                context, onlyLost ? detachedTopics.ConvertAll(topic => topic.Name) : outputs, cancellation);
 
             // A group that goes on at the source after a topic has left it does not write to that topic.
             var continuesAtSource = outputs is null && !offsets.Keys.Any(partition => forced.Contains(partition.Topic))
-                && offsets.Any(offset => offset.Value.Offset != group.Offsets.GetValueOrDefault(offset.Key)?.SourceOffset);
-            var results = backlog.FindAll(missing => mayWrite(missing) && !(continuesAtSource && switched.Contains(missing.Partition.Topic)));
-            tracked.Positions.Add(offsets, results.ToDictionary(missing => missing.Partition, missing => missing.Required));
-            tracked.WaitsForLostRecords = results.Exists(missing => missing.IsLost && tracked.Positions.Newest.ContainsKey(missing.Partition));
+                && offsets.Any(
+                    offset => offset.Value.Offset != group.Offsets.GetValueOrDefault(offset.Key)?.SourceOffset);
+            var results = backlog.FindAll(
+                missing => mayWrite(missing) && !(continuesAtSource && switched.Contains(missing.Partition.Topic)));
+            tracked.Positions.Add(
+                offsets, results.ToDictionary(missing => missing.Partition, missing => missing.Required));
+            tracked.WaitsForLostRecords = results.Exists(
+                missing => missing.IsLost && tracked.Positions.Newest.ContainsKey(missing.Partition));
             changed.Add((group, tracked));
         }
 
@@ -61,8 +77,13 @@ internal sealed class GroupPositions
         return releasedOffsets;
     }
 
-    /// <summary>Writes the newest offsets whose results have arrived, for the groups that are held back. Needs no source.</summary>
-    /// <remarks>A cutover also covers groups without members: <see cref="OffsetRefresh"/> may have stored offsets that no round has seen.</remarks>
+    /// <summary>
+    /// Writes the newest offsets whose results have arrived, for the groups that are held back. Needs no source.
+    /// </summary>
+    /// <remarks>
+    /// A cutover also covers groups without members: <see cref="OffsetRefresh"/> may have stored offsets that no round
+    /// has seen.
+    /// </remarks>
     public async Task WriteReleasedAsync(MirrorContext context, OffsetTransfer transfer, CancellationToken cancellation)
     {
         var groups = _groups.Where(group => group.Value.Positions.IsPending || transfer.Ends.Count > 0).ToList();
@@ -77,7 +98,8 @@ internal sealed class GroupPositions
 
         Task<List<string>> WriteAsync(List<LocalGroup> localGroups)
         {
-            var writable = localGroups.Where(group => _groups[group.Id].Positions.IsPending || !group.Stored.HasMembers);
+            var writable = localGroups.Where(
+                group => _groups[group.Id].Positions.IsPending || !group.Stored.HasMembers);
             var sourceOffsets = localGroups.ToDictionary(group => group.Id, GetSourceOffsets);
             var released = localGroups.ToDictionary(group => group.Id, Offsets (group) => _groups[group.Id].Released);
             return transfer.WriteAsync(writable, sourceOffsets, released, cancellation);
@@ -85,7 +107,8 @@ internal sealed class GroupPositions
 
         Dictionary<TopicPartition, CommittedOffset> GetSourceOffsets(LocalGroup group) => group.Offsets
             .Where(offset => offset.Value.SourceOffset >= 0 && transfer.LimitOf(offset.Key) is not null)
-            .ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata));
+            .ToDictionary(
+                offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata));
     }
 
     /// <summary>What a group waits for, as a sentence; null for nothing.</summary>
@@ -109,13 +132,20 @@ internal sealed class GroupPositions
     }
 
     /// <summary>Forgets all other groups.</summary>
-    public void Retain(IEnumerable<string> groups) => _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
+    public void Retain(IEnumerable<string> groups) =>
+        _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
 
-    private static async Task ReleaseArrivedOffsetsAsync(MirrorContext context, List<TrackedGroup> groups, CancellationToken cancellation)
+    private static async Task ReleaseArrivedOffsetsAsync(
+        MirrorContext context, List<TrackedGroup> groups, CancellationToken cancellation)
     {
-        var following = context.Topics.Where(topic => topic.State < MirrorState.Switched).ToDictionary(topic => topic.Name);
-        var repartitions = groups.ToDictionary(group => group, group => group.RepartitionTopics.Where(following.ContainsKey)
-            .SelectMany(topic => Enumerable.Range(0, following[topic].PartitionCount).Select(index => new TopicPartition(topic, index))).ToList());
+        var following = context.Topics.Where(topic => topic.State < MirrorState.Switched)
+            .ToDictionary(topic => topic.Name);
+        var repartitions = groups.ToDictionary(
+            group => group, group => group.RepartitionTopics.Where(following.ContainsKey)
+                .SelectMany(
+                    topic => Enumerable.Range(0, following[topic].PartitionCount)
+                        .Select(index => new TopicPartition(topic, index)))
+                .ToList());
         var all = repartitions.Values.SelectMany(partitions => partitions).ToHashSet();
         var awaited = groups.SelectMany(group => group.Positions.Awaited).ToHashSet();
         var arrived = await Backlog.ReadArrivedAsync(context, awaited.Concat(all), cancellation);
@@ -130,8 +160,8 @@ internal sealed class GroupPositions
     }
 
     /// <summary>
-    /// Leaves out the released offsets that would take one away from a consumer that is starting here: <see cref="OffsetRefresh"/> has just
-    /// written it, and the consumer has yet to read it.
+    /// Leaves out the released offsets that would take one away from a consumer that is starting here:
+    /// <see cref="OffsetRefresh"/> has just written it, and the consumer has yet to read it.
     /// </summary>
     private static Offsets GetWritableOffsets(LocalGroup group, TrackedGroup tracked)
     {

@@ -13,7 +13,8 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var own = await context.Own.Admin.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation).ConfigureAwait(false);
+        var own = await context.Own.Admin.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation)
+            .ConfigureAwait(false);
         var groups = (await ListSourceGroupsAsync(context.Source.Admin, cancellation).ConfigureAwait(false)).Union(own)
             .Where(group => context.Settings.TakesGroup(group.Name));
         var source = new Dictionary<(string Group, string Name), string>();
@@ -21,52 +22,70 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
         var errors = new List<ClientException>();
         foreach (var chunk in groups.Chunk(OffsetTransfer.GroupsAtOnce))
         {
-            var sourceConfigs = await context.Source.Admin.DescribeConfigsAsync(chunk, cancellation: cancellation).ConfigureAwait(false);
-            var localConfigs = await context.Own.Admin.DescribeConfigsAsync(sourceConfigs.Succeeded.Intersect(own), cancellation: cancellation).ConfigureAwait(false);
+            var sourceConfigs = await context.Source.Admin.DescribeConfigsAsync(chunk, cancellation: cancellation)
+                .ConfigureAwait(false);
+            var localConfigs = await context.Own.Admin.DescribeConfigsAsync(
+                sourceConfigs.Succeeded.Intersect(own), cancellation: cancellation).ConfigureAwait(false);
             localConfigs.ThrowIfFailed();
             errors.AddRange(sourceConfigs.Errors.Values);
             CollectGroupSettings(sourceConfigs, source);
             CollectGroupSettings(localConfigs, here);
         }
 
-        var ledger = new Ledger<(string Group, string Name)>(context, "group", key => [key.Group, key.Name], source, here, errors.Count == 0);
+        var ledger = new Ledger<(string Group, string Name)>(
+            context, "group", key => [key.Group, key.Name], source, here, errors.Count == 0);
         var rejected = await ledger.ApplyAsync(
             ledger.Changes,
             change => context.Own.Admin.AlterConfigsAsync(
                 ConfigResource.Group(change.Key.Group),
-                [change.Value is null ? ConfigChange.Reset(change.Key.Name) : ConfigChange.Set(change.Key.Name, change.Value)],
+                [
+                    change.Value is null
+                        ? ConfigChange.Reset(change.Key.Name)
+                        : ConfigChange.Set(change.Key.Name, change.Value),
+                ],
                 cancellation),
             cancellation).ConfigureAwait(false);
         // Brokers before Kafka 4.0 know no settings of groups.
         errors.RemoveAll(error => error.Code is ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion);
         return
         [
-            .. errors.Take(1).Select(error => new MirrorNote("groups", $"The settings of {errors.Count} of them are not copied. {error.Message}")),
-            .. rejected.Select(entry => new MirrorNote(OffsetTransfer.SubjectOf(entry.Key.Group), entry.Error.Message, IsWarning: true)),
+            .. errors.Take(1)
+                .Select(
+                    error => new MirrorNote(
+                        "groups", $"The settings of {errors.Count} of them are not copied. {error.Message}")),
+            .. rejected.Select(
+                entry =>
+                    new MirrorNote(OffsetTransfer.SubjectOf(entry.Key.Group), entry.Error.Message, IsWarning: true)),
             .. ledger.Differences.Select(key => new MirrorNote(
-                OffsetTransfer.SubjectOf(key.Group), $"{key.Name} stays as it was set in this cluster. The source has {source[key]}.")),
+                OffsetTransfer.SubjectOf(key.Group),
+                $"{key.Name} stays as it was set in this cluster. The source has {source[key]}.")),
         ];
     }
 
-    private static async Task<IEnumerable<ConfigResource>> ListSourceGroupsAsync(AdminClient source, CancellationToken cancellation)
+    private static async Task<IEnumerable<ConfigResource>> ListSourceGroupsAsync(
+        AdminClient source, CancellationToken cancellation)
     {
         try
         {
-            return await source.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation).ConfigureAwait(false);
+            return await source.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation)
+                .ConfigureAwait(false);
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed)
         {
             // This misses only the settings of groups that do not exist yet.
-            return (await source.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(group => ConfigResource.Group(group.Id));
+            return (await source.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
+                .Select(group => ConfigResource.Group(group.Id));
         }
     }
 
     private static void CollectGroupSettings(
-        Results<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>> described, Dictionary<(string Group, string Name), string> values)
+        Results<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>> described,
+        Dictionary<(string Group, string Name), string> values)
     {
         foreach (var (group, settings) in described.Values)
         {
-            foreach (var setting in settings.Values.Where(setting => setting is { Source: ConfigSource.Group, Value: not null }))
+            foreach (var setting in settings.Values.Where(
+                setting => setting is { Source: ConfigSource.Group, Value: not null }))
             {
                 values[(group.Name, setting.Name)] = setting.Value!;
             }

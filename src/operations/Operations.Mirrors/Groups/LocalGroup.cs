@@ -4,25 +4,40 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>A group in this cluster.</summary>
-/// <param name="Offsets">Those of <paramref name="Stored"/>; for a share group its start offsets, with what was noted about them.</param>
-internal sealed record LocalGroup(string Id, bool IsShare, MirroredGroup Stored, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets)
+/// <param name="Offsets">
+/// Those of <paramref name="Stored"/>; for a share group its start offsets, with what was noted about them.
+/// </param>
+internal sealed record LocalGroup(
+    string Id, bool IsShare, MirroredGroup Stored, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets)
 {
     /// <summary>Whether the id belongs to a group here that cannot take the source's offsets.</summary>
     public bool IsOfOtherKind => Stored.Type.Length > 0 && IsShare != (Stored.Type == OffsetTransfer.ShareType);
 
     /// <param name="errors">Gets the errors of the groups that cannot be read. They are left out.</param>
     public static async Task<List<LocalGroup>> ReadAsync(
-        AdminClient own, IEnumerable<string> groups, bool areShare, Dictionary<string, ClientException> errors, CancellationToken cancellation)
+        AdminClient own,
+        IEnumerable<string> groups,
+        bool areShare,
+        Dictionary<string, ClientException> errors,
+        CancellationToken cancellation)
     {
-        var stored = CollectErrorsAndGetValues(await own.CopyGroupOffsetsAsync(groups, areShare, null, cancellation), errors);
+        var stored = CollectErrorsAndGetValues(
+            await own.CopyGroupOffsetsAsync(groups, areShare, null, cancellation), errors);
         if (!areShare)
         {
-            return [.. stored.Select(group => new LocalGroup(group.Key, IsShare: false, group.Value, group.Value.Offsets))];
+            return
+            [
+                .. stored.Select(group => new LocalGroup(group.Key, IsShare: false, group.Value, group.Value.Offsets)),
+            ];
         }
 
         var existing = stored.Where(group => group.Value.Type == OffsetTransfer.ShareType).Select(group => group.Key);
         var starts = CollectErrorsAndGetValues(await own.ListShareOffsetsAsync(existing, cancellation), errors);
-        return [.. stored.Where(group => !errors.ContainsKey(group.Key)).Select(group => CreateShareGroup(group.Key, group.Value))];
+        return
+        [
+            .. stored.Where(group => !errors.ContainsKey(group.Key))
+                .Select(group => CreateShareGroup(group.Key, group.Value)),
+        ];
 
         LocalGroup CreateShareGroup(string id, MirroredGroup group)
         {
@@ -44,7 +59,8 @@ internal sealed record LocalGroup(string Id, bool IsShare, MirroredGroup Stored,
     }
 
     /// <summary>The values of a call about groups. Its errors go to <paramref name="errors"/>.</summary>
-    public static IReadOnlyDictionary<string, T> CollectErrorsAndGetValues<T>(Results<string, T> results, Dictionary<string, ClientException> errors)
+    public static IReadOnlyDictionary<string, T> CollectErrorsAndGetValues<T>(
+        Results<string, T> results, Dictionary<string, ClientException> errors)
     {
         // A group that is not found has no offsets.
         foreach (var (group, error) in results.Errors.Where(failed => failed.Value.Code != ErrorCode.GroupIdNotFound))

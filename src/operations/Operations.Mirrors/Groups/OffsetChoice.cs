@@ -16,14 +16,15 @@ internal enum OffsetDecision
 
 /// <summary>Decides which of a group's two offsets in a partition holds. No I/O.</summary>
 /// <remarks>
-/// The larger offset cannot simply win, because resets on either side go backwards. So each offset here carries the source's as it was last read,
-/// which shows the side that has moved since.
+/// The larger offset cannot simply win, because resets on either side go backwards. So each offset here carries the
+/// source's as it was last read, which shows the side that has moved since.
 /// </remarks>
 internal static class OffsetChoice
 {
     /// <summary>Whether a client of this cluster has put the offset somewhere else than the source has it.</summary>
     /// <param name="limit">The offset up to which both clusters have the same records.</param>
-    public static bool HasMovedHere(MirroredOffset here, long limit) => !here.IsCopied && (here.Offset != here.SourceOffset || here.Offset > limit);
+    public static bool HasMovedHere(MirroredOffset here, long limit) =>
+        !here.IsCopied && (here.Offset != here.SourceOffset || here.Offset > limit);
 
     /// <inheritdoc cref="HasMovedHere" path="/param"/>
     /// <param name="next">What the mirror would store for the source's offset.</param>

@@ -5,7 +5,9 @@ using Milena.Operations.Mirrors.Positions;
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Corrects offsets without the source: those beyond the end of a cutover, and those that later partitions lack.</summary>
+/// <summary>
+/// Corrects offsets without the source: those beyond the end of a cutover, and those that later partitions lack.
+/// </summary>
 internal static class OffsetCut
 {
     /// <summary>The mark of a topic that has got partitions from the source: how many it had at first.</summary>
@@ -15,14 +17,20 @@ internal static class OffsetCut
     /// <param name="sealedTopics">The topics of a cutover, with their final ends.</param>
     /// <param name="positions">The groups that are held back; null to leave them as they are.</param>
     public static async Task<OffsetTransfer> RunAsync(
-        MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics, GroupPositions? positions, CancellationToken cancellation)
+        MirrorContext context,
+        IReadOnlyList<MirrorTopic> sealedTopics,
+        GroupPositions? positions,
+        CancellationToken cancellation)
     {
         var transfer = OffsetTransfer.OfAllTopics(context, sealedTopics);
         var listed = await context.Own.Admin.ListGroupsAsync(cancellation: cancellation);
         foreach (var (chunk, areShare) in OffsetTransfer.ChunkGroupsByKind(listed))
         {
             await transfer.RepeatAsync(
-                chunk.Select(group => group.Id), areShare, here => ApplyAsync(context, transfer, here, cancellation), cancellation);
+                chunk.Select(group => group.Id),
+                areShare,
+                here => ApplyAsync(context, transfer, here, cancellation),
+                cancellation);
         }
 
         if (positions is not null)
@@ -41,9 +49,11 @@ internal static class OffsetCut
         foreach (var group in groups)
         {
             var offsets = group.Offsets.Where(offset => IsBeyondEnd(transfer, offset.Key, offset.Value)).ToDictionary(
-                offset => offset.Key, offset => PositionRule.AtSwitch(offset.Value.Offset, transfer.BoundsOf(offset.Key, start: 0)));
+                offset => offset.Key,
+                offset => PositionRule.AtSwitch(offset.Value.Offset, transfer.BoundsOf(offset.Key, start: 0)));
             var unread = transfer.TopicsOf(group).SelectMany(topic => FindUnread(topic, group, topic.IsBeingForced()));
-            foreach (var (partition, start) in await PartitionOffsets.FindAsync(context.Own, [.. unread], OffsetSpec.Earliest, cancellation))
+            foreach (var (partition, start) in await PartitionOffsets.FindAsync(
+                context.Own, [.. unread], OffsetSpec.Earliest, cancellation))
             {
                 offsets[partition] = PositionRule.AtSwitch(null, transfer.BoundsOf(partition, start));
             }
@@ -59,21 +69,28 @@ internal static class OffsetCut
     }
 
     /// <summary>
-    /// The partitions of a topic that a group of the source has to read from their start. Without an offset, its consumers might begin at the end.
+    /// The partitions of a topic that a group of the source has to read from their start. Without an offset, its
+    /// consumers might begin at the end.
     /// </summary>
-    /// <param name="isForced">Whether the topic is being switched by force. The group's first commit in any partition may then be lost.</param>
+    /// <param name="isForced">
+    /// Whether the topic is being switched by force. The group's first commit in any partition may then be lost.
+    /// </param>
     public static IEnumerable<TopicPartition> FindUnread(MirrorTopic topic, LocalGroup group, bool isForced)
     {
-        var offsets = group.Offsets.Where(offset => offset.Key.Topic == topic.Name).Select(offset => offset.Value).ToList();
+        var offsets = group.Offsets.Where(offset => offset.Key.Topic == topic.Name)
+            .Select(offset => offset.Value)
+            .ToList();
         // Share groups begin such partitions at their start by themselves.
         if (group.IsShare || !offsets.Exists(offset => offset.IsCopied || offset.SourceOffset >= 0))
         {
             return [];
         }
 
-        var mayHaveLostCommits = isForced && offsets.TrueForAll(offset => !OffsetChoice.HasMovedHere(offset, long.MaxValue));
+        var mayHaveLostCommits = isForced
+            && offsets.TrueForAll(offset => !OffsetChoice.HasMovedHere(offset, long.MaxValue));
         var first = mayHaveLostCommits ? 0 : GetInitialPartitionCount(topic);
-        return Enumerable.Range(first, Math.Max(0, topic.PartitionCount - first)).Select(index => new TopicPartition(topic.Name, index))
+        return Enumerable.Range(first, Math.Max(0, topic.PartitionCount - first))
+            .Select(index => new TopicPartition(topic.Name, index))
             .Where(partition => !group.Offsets.ContainsKey(partition));
     }
 
@@ -87,7 +104,10 @@ internal static class OffsetCut
         return topic.SwitchOffsets.Count > 0 ? topic.SwitchOffsets.Count : topic.PartitionCount;
     }
 
-    /// <summary>After the cutover, an offset beyond its end is wrong only if the mirror wrote it, and no records have flowed back.</summary>
+    /// <summary>
+    /// After the cutover, an offset beyond its end is wrong only if the mirror wrote it, and no records have flowed
+    /// back.
+    /// </summary>
     private static bool IsBeyondEnd(OffsetTransfer transfer, TopicPartition partition, MirroredOffset offset)
     {
         if (transfer.LimitOf(partition) is not { } limit || offset.Offset <= limit)

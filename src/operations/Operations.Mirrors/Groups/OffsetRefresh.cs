@@ -5,10 +5,14 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Reads a group's offsets from the source at the moment when one of its consumers asks this cluster for them. Thread-safe.</summary>
+/// <summary>
+/// Reads a group's offsets from the source at the moment when one of its consumers asks this cluster for them.
+/// Thread-safe.
+/// </summary>
 /// <remarks>
-/// A consumer that stopped on the source a moment ago has committed after the last round. While the source does not respond, consumers wait for
-/// <see cref="MirrorSettings.GroupsWait"/>, and then get the offsets that were copied last: a lost source must not stop them for good.
+/// A consumer that stopped on the source a moment ago has committed after the last round. While the source does not
+/// respond, consumers wait for <see cref="MirrorSettings.GroupsWait"/>, and then get the offsets that were copied last:
+/// a lost source must not stop them for good.
 /// </remarks>
 public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
 {
@@ -22,7 +26,8 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     private readonly Dictionary<(string Mirror, string Group), (long First, long Last)> _failures = [];
 
     /// <returns>False if the consumer has to ask again.</returns>
-    public async Task<bool> TryAsync(MirrorContext context, string group, bool isShare, IReadOnlyList<TopicPartition> partitions)
+    public async Task<bool> TryAsync(
+        MirrorContext context, string group, bool isShare, IReadOnlyList<TopicPartition> partitions)
     {
         if (!OffsetCopier.Copies(context.Settings, group))
         {
@@ -35,7 +40,8 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         using var attempt = new CancellationTokenSource(AttemptTimeout, time);
         try
         {
-            var isCurrent = await RefreshOffsetsAsync(context, topics, group, isShare, partitions, attempt.Token).ConfigureAwait(false);
+            var isCurrent = await RefreshOffsetsAsync(context, topics, group, isShare, partitions, attempt.Token)
+                .ConfigureAwait(false);
             lock (_gate)
             {
                 _failures.Remove((context.Name, group));
@@ -46,8 +52,10 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         catch (Exception e)
         {
             // A forced cutover gives up the source, and a retry cannot change an authorization failure.
-            var isSourceAbandoned = topics.TrueForAll(topic => topic is { State: MirrorState.Switched, IsForced: true });
-            var isDenied = e is ClientException { Code: ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed };
+            var isSourceAbandoned = topics.TrueForAll(
+                topic => topic is { State: MirrorState.Switched, IsForced: true });
+            var isDenied =
+                e is ClientException { Code: ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed };
             if (!isSourceAbandoned && !isDenied)
             {
                 var failingFor = RecordFailure((context.Name, group), began);
@@ -57,14 +65,20 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
                 }
             }
 
-            var reason = e is OperationCanceledException ? "No response came in time." : context.Settings.Hide(e.Message);
+            var reason = e is OperationCanceledException
+                ? "No response came in time."
+                : context.Settings.Hide(e.Message);
             GaveUp(log, group, context.Name, reason);
             return true;
         }
     }
 
     private static async Task<bool> RefreshOffsetsAsync(
-        MirrorContext context, List<MirrorTopic> topics, string id, bool isShare, IReadOnlyList<TopicPartition> partitions,
+        MirrorContext context,
+        List<MirrorTopic> topics,
+        string id,
+        bool isShare,
+        IReadOnlyList<TopicPartition> partitions,
         CancellationToken cancellation)
     {
         if (topics.Find(topic => topic.IsBeingForced()) is { } sealing)
@@ -73,10 +87,13 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         }
 
         var transfer = new OffsetTransfer(context, topics);
-        await transfer.RepeatAsync([id], isShare, groups => OffsetCut.ApplyAsync(context, transfer, groups, cancellation), cancellation);
+        await transfer.RepeatAsync(
+            [id], isShare, groups => OffsetCut.ApplyAsync(context, transfer, groups, cancellation), cancellation);
         var localGroups = await transfer.ReadHereAsync([id], isShare, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
-        var switched = topics.Where(topic => topic.State == MirrorState.Switched).Select(topic => topic.Name).ToHashSet();
+        var switched = topics.Where(topic => topic.State == MirrorState.Switched)
+            .Select(topic => topic.Name)
+            .ToHashSet();
         var wanted = partitions.Where(DependsOnSource).ToList();
         if (wanted.Count == 0)
         {
@@ -93,14 +110,18 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
             ? (await ReadSharesAsync().ConfigureAwait(false), true)
             : await ReadStableAsync().ConfigureAwait(false);
         // While the source responds, results that are on their way will arrive.
-        var heldBack = await new GroupPositions().HoldAsync(context, localGroups, source, outputs: null, onlyLost: true, cancellation);
-        var groupsToRetry = await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
+        var heldBack = await new GroupPositions()
+            .HoldAsync(context, localGroups, source, outputs: null, onlyLost: true, cancellation);
+        var groupsToRetry =
+            await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
         var returning = topics.Where(topic => topic.FlowsBack()).Select(topic => topic.Name).ToHashSet();
         if (source.TryGetValue(id, out var sourceOffsets)
             && sourceOffsets.Any(pair => IsBeyondVerifiedRecords(pair.Key, pair.Value.Offset)))
         {
-            throw new ClientException(ErrorCode.OffsetNotAvailable, "The group has read records there that are not known to be this cluster's.");
+            throw new ClientException(
+                ErrorCode.OffsetNotAvailable,
+                "The group has read records there that are not known to be this cluster's.");
         }
 
         return isStable && groupsToRetry.Count == 0;
@@ -141,9 +162,14 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         async Task<(Dictionary<string, Dictionary<TopicPartition, CommittedOffset>>, bool)> ReadStableAsync()
         {
             var ids = await transfer.SourceIdsAsync(cancellation).ConfigureAwait(false);
-            var found = await context.Source.Admin.ListStableOffsetsAsync(id, wanted, ids, cancellation).ConfigureAwait(false);
+            var found =
+                await context.Source.Admin.ListStableOffsetsAsync(id, wanted, ids, cancellation).ConfigureAwait(false);
             return (
-                new() { [id] = found.Where(pair => pair.Value is { Offset: >= 0 }).ToDictionary(pair => pair.Key, pair => pair.Value!.Value) },
+                new()
+                {
+                    [id] = found.Where(pair => pair.Value is { Offset: >= 0 })
+                        .ToDictionary(pair => pair.Key, pair => pair.Value!.Value),
+                },
                 found.Values.All(offset => offset is not null));
         }
     }
@@ -153,7 +179,8 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     {
         lock (_gate)
         {
-            foreach (var (old, _) in _failures.Where(failure => time.GetElapsedTime(failure.Value.Last) > FailureRetention).ToList())
+            foreach (var (old, _) in _failures.Where(
+                failure => time.GetElapsedTime(failure.Value.Last) > FailureRetention).ToList())
             {
                 _failures.Remove(old);
             }

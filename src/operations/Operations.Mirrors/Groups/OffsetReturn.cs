@@ -3,14 +3,22 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Commits on the source how far groups have read here. It is the only write to the source's groups, and only for failback.</summary>
+/// <summary>
+/// Commits on the source how far groups have read here. It is the only write to the source's groups, and only for
+/// failback.
+/// </summary>
 internal static class OffsetReturn
 {
     /// <param name="topics">Topics that are failing back.</param>
-    /// <param name="positions">Null when the topics are handed back, after which no round would commit offsets that are held back.</param>
+    /// <param name="positions">
+    /// Null when the topics are handed back, after which no round would commit offsets that are held back.
+    /// </param>
     /// <returns>The groups whose offsets the source did not take, and those that are held back.</returns>
     public static async Task<IReadOnlyList<MirrorNote>> RunAsync(
-        MirrorContext context, IReadOnlyList<MirrorTopic> topics, ReturnPositions? positions, CancellationToken cancellation)
+        MirrorContext context,
+        IReadOnlyList<MirrorTopic> topics,
+        ReturnPositions? positions,
+        CancellationToken cancellation)
     {
         if (topics.Count == 0 || !context.Settings.HasGroups)
         {
@@ -21,24 +29,35 @@ internal static class OffsetReturn
         var transfer = new OffsetTransfer(context, topics);
         var source = context.Source.Admin;
         var ids = await transfer.SourceIdsAsync(cancellation).ConfigureAwait(false);
-        var portions = (await OffsetCopier.ListAsync(context, context.Own, cancellation).ConfigureAwait(false)).ToList();
+        var portions = (await OffsetCopier.ListAsync(context, context.Own, cancellation).ConfigureAwait(false))
+            .ToList();
         positions?.Retain(portions.SelectMany(portion => portion.Groups).Select(group => group.Id));
         var pending = new List<MirrorNote>();
         foreach (var (chunk, areShare) in portions)
         {
-            var localGroups = (await transfer.ReadHereAsync(chunk.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false))
+            var localGroups = (await transfer.ReadHereAsync(chunk.Select(group => group.Id), areShare, cancellation)
+                .ConfigureAwait(false))
                 .FindAll(group => FindMovedPartitions(group).Any());
-            var heldBack = positions is null ? [] : await positions.HoldAsync(context, localGroups, cancellation).ConfigureAwait(false);
-            pending.AddRange(heldBack.Keys.Select(group => new MirrorNote(OffsetTransfer.SubjectOf(group), positions!.Describe(group))));
-            var sourceGroups = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
+            var heldBack = positions is null
+                ? []
+                : await positions.HoldAsync(context, localGroups, cancellation).ConfigureAwait(false);
+            pending.AddRange(
+                heldBack.Keys.Select(
+                    group => new MirrorNote(OffsetTransfer.SubjectOf(group), positions!.Describe(group))));
+            var sourceGroups = await transfer.ReadSourceAsync(
+                localGroups.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
             var ends = await source.ListOffsetsAsync(
-                localGroups.SelectMany(FindMovedPartitions).Distinct().ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: cancellation)
+                localGroups.SelectMany(FindMovedPartitions)
+                    .Distinct()
+                    .ToDictionary(partition => partition, _ => OffsetSpec.Latest),
+                cancellation: cancellation)
                 .ConfigureAwait(false);
             foreach (var group in localGroups.Where(group => !transfer.Errors.ContainsKey(group.Id)))
             {
                 var offsets = new Dictionary<TopicPartition, CommittedOffset>();
                 var released = heldBack.GetValueOrDefault(group.Id);
-                foreach (var partition in FindMovedPartitions(group).Where(partition => released?.ContainsKey(partition) != false))
+                foreach (var partition in FindMovedPartitions(group)
+                    .Where(partition => released?.ContainsKey(partition) != false))
                 {
                     var safe = group.Offsets[partition];
                     if (released?[partition] is { } earlier && earlier.Offset < safe.Offset)
@@ -63,31 +82,40 @@ internal static class OffsetReturn
                     }
                 }
 
-                if (await CommitAsync(source, group.Id, areShare, offsets, cancellation).ConfigureAwait(false) is { } rejection)
+                if (await CommitAsync(source, group.Id, areShare, offsets, cancellation).ConfigureAwait(false)
+                    is { } rejection)
                 {
                     transfer.Errors[group.Id] = rejection;
                 }
             }
 
             // A consumer would find an offset beyond the source's end out of range, and start elsewhere.
-            long GetMaxOffset(TopicPartition partition) => Math.Min(ends[partition].Offset!.Value, transfer.LimitOf(partition) ?? 0);
+            long GetMaxOffset(TopicPartition partition) =>
+                Math.Min(ends[partition].Offset!.Value, transfer.LimitOf(partition) ?? 0);
         }
 
         return
         [
             .. transfer.Errors.Select(error => new MirrorNote(
-                OffsetTransfer.SubjectOf(error.Key), $"The source does not have its offsets. {error.Value.Message}", IsWarning: true)),
+                OffsetTransfer.SubjectOf(error.Key),
+                $"The source does not have its offsets. {error.Value.Message}",
+                IsWarning: true)),
             .. pending,
         ];
 
         IEnumerable<TopicPartition> FindMovedPartitions(LocalGroup group) =>
-            group.Offsets.Where(offset => ids.ContainsKey(offset.Key.Topic) && OffsetChoice.HasMovedHere(offset.Value, long.MaxValue))
+            group.Offsets.Where(
+                offset => ids.ContainsKey(offset.Key.Topic) && OffsetChoice.HasMovedHere(offset.Value, long.MaxValue))
                 .Select(offset => offset.Key);
     }
 
     /// <returns>The first error; null if the source has accepted all offsets.</returns>
     private static async Task<ClientException?> CommitAsync(
-        AdminClient source, string group, bool isShare, Dictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+        AdminClient source,
+        string group,
+        bool isShare,
+        Dictionary<TopicPartition, CommittedOffset> offsets,
+        CancellationToken cancellation)
     {
         if (isShare)
         {

@@ -8,8 +8,8 @@ namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>One pass that brings offsets of some topics from the source. Not thread-safe.</summary>
 /// <remarks>
-/// Callers read this cluster first, then the source, and then write. A write is skipped if the offset has changed since it was read here, so an
-/// older reading of the source never replaces a newer one.
+/// Callers read this cluster first, then the source, and then write. A write is skipped if the offset has changed since
+/// it was read here, so an older reading of the source never replaces a newer one.
 /// </remarks>
 internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTopic> topics)
 {
@@ -24,8 +24,11 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     private readonly Dictionary<string, MirrorTopic> _topics = topics.ToDictionary(topic => topic.Name);
     private Dictionary<string, Guid>? _sourceIds;
 
-    /// <summary>The end offsets of topics that are sealed, and have no <see cref="MirrorTopic.SwitchOffsets"/> yet.</summary>
-    public IReadOnlyDictionary<TopicPartition, long> Ends { get; private init; } = new Dictionary<TopicPartition, long>();
+    /// <summary>
+    /// The end offsets of topics that are sealed, and have no <see cref="MirrorTopic.SwitchOffsets"/> yet.
+    /// </summary>
+    public IReadOnlyDictionary<TopicPartition, long> Ends { get; private init; } =
+        new Dictionary<TopicPartition, long>();
 
     public List<MirrorNote> Notes { get; } = [];
 
@@ -50,16 +53,24 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     }
 
     /// <summary>Groups in portions of one kind.</summary>
-    public static IEnumerable<(GroupListing[] Groups, bool AreShare)> ChunkGroupsByKind(IEnumerable<GroupListing> listed) =>
-        listed.Where(group => group.Id.Length > 0).GroupBy(group => group.Type.Equals(ShareType, StringComparison.OrdinalIgnoreCase))
+    public static IEnumerable<(GroupListing[] Groups, bool AreShare)> ChunkGroupsByKind(
+        IEnumerable<GroupListing> listed) =>
+        listed.Where(group => group.Id.Length > 0)
+            .GroupBy(group => group.Type.Equals(ShareType, StringComparison.OrdinalIgnoreCase))
             // Start offsets are set without a comparison, so little time may pass between reading and writing them.
             .SelectMany(kind => kind.Chunk(kind.Key ? 1 : GroupsAtOnce).Select(chunk => (chunk, kind.Key)));
 
     /// <summary>The topics of this pass in which a group has offsets.</summary>
     public IEnumerable<MirrorTopic> TopicsOf(LocalGroup group) =>
-        group.Offsets.Keys.Select(partition => partition.Topic).Distinct().Select(_topics.GetValueOrDefault).OfType<MirrorTopic>();
+        group.Offsets.Keys.Select(partition => partition.Topic)
+            .Distinct()
+            .Select(_topics.GetValueOrDefault)
+            .OfType<MirrorTopic>();
 
-    /// <summary>The offset up to which both clusters have the same records; null for a partition that does not come from the source.</summary>
+    /// <summary>
+    /// The offset up to which both clusters have the same records; null for a partition that does not come from the
+    /// source.
+    /// </summary>
     public long? LimitOf(TopicPartition partition)
     {
         if (!_topics.TryGetValue(partition.Topic, out var topic) || partition.Partition >= topic.PartitionCount)
@@ -97,7 +108,10 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
     /// <summary>Reads groups here and runs a pass over them, until it names no group that needs another.</summary>
     public async Task RepeatAsync(
-        IEnumerable<string> groups, bool areShare, Func<List<LocalGroup>, Task<List<string>>> pass, CancellationToken cancellation)
+        IEnumerable<string> groups,
+        bool areShare,
+        Func<List<LocalGroup>, Task<List<string>>> pass,
+        CancellationToken cancellation)
     {
         var groupsToRetry = await pass(await ReadHereAsync(groups, areShare, cancellation));
         while (groupsToRetry.Count > 0)
@@ -107,13 +121,18 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         }
     }
 
-    /// <summary>The ids of the topics that the source still has. Offsets in a new topic of the same name do not fit the records here.</summary>
+    /// <summary>
+    /// The ids of the topics that the source still has. Offsets in a new topic of the same name do not fit the records
+    /// here.
+    /// </summary>
     public async Task<IReadOnlyDictionary<string, Guid>> SourceIdsAsync(CancellationToken cancellation)
     {
         if (_sourceIds is null)
         {
-            var described = await context.Source.Admin.DescribeTopicsAsync(_topics.Keys, cancellation: cancellation).ConfigureAwait(false);
-            if (described.Errors.Values.Any(error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.TopicAuthorizationFailed)))
+            var described = await context.Source.Admin.DescribeTopicsAsync(_topics.Keys, cancellation: cancellation)
+                .ConfigureAwait(false);
+            if (described.Errors.Values.Any(
+                error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.TopicAuthorizationFailed)))
             {
                 described.ThrowIfFailed();
             }
@@ -134,7 +153,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             topic.SourceTopicId == Guid.Empty || topic.SourceTopicId == id;
     }
 
-    public Task<List<LocalGroup>> ReadHereAsync(IEnumerable<string> groups, bool areShare, CancellationToken cancellation) =>
+    public Task<List<LocalGroup>> ReadHereAsync(
+        IEnumerable<string> groups, bool areShare, CancellationToken cancellation) =>
         LocalGroup.ReadAsync(context.Own.Admin, groups, areShare, Errors, cancellation);
 
     /// <summary>The offsets that are committed on the source by now. Open transactions are not waited for.</summary>
@@ -148,7 +168,9 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var found = CollectErrorsAndGetValues(await listing.ConfigureAwait(false));
         var ids = await SourceIdsAsync(cancellation).ConfigureAwait(false);
         return found.ToDictionary(
-            group => group.Key, group => group.Value.Where(pair => ids.ContainsKey(pair.Key.Topic) && LimitOf(pair.Key) is not null).ToDictionary());
+            group => group.Key,
+            group => group.Value.Where(pair => ids.ContainsKey(pair.Key.Topic) && LimitOf(pair.Key) is not null)
+                .ToDictionary());
     }
 
     /// <param name="source">By group; only partitions that have a limit.</param>
@@ -161,15 +183,25 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var changes = new Dictionary<string, List<MirroredOffsetChange>>();
         var areShare = false;
         var starts = await PartitionOffsets.FindAsync(
-            context.Own, [.. held.Keys.SelectMany(group => source[group].Keys).Distinct()], OffsetSpec.Earliest, cancellation);
+            context.Own,
+            [.. held.Keys.SelectMany(group => source[group].Keys).Distinct()],
+            OffsetSpec.Earliest,
+            cancellation);
         foreach (var group in groups.Where(group => source.GetValueOrDefault(group.Id) is { Count: > 0 }))
         {
             areShare = group.IsShare;
             if (group.IsOfOtherKind)
             {
-                AddWarning(group.Id, $"Its offsets are not copied: this cluster has a {group.Stored.Type} group with this id. Delete that group.");
+                AddWarning(
+                    group.Id,
+                    $"Its offsets are not copied: this cluster has a {group.Stored.Type} group with this id. Delete that group.");
             }
-            else if (await PrepareChangesAsync(group, source[group.Id], held.GetValueOrDefault(group.Id), starts, cancellation) is { Count: > 0 } groupChanges)
+            else if (await PrepareChangesAsync(
+                group,
+                source[group.Id],
+                held.GetValueOrDefault(group.Id),
+                starts,
+                cancellation) is { Count: > 0 } groupChanges)
             {
                 changes[group.Id] = groupChanges;
             }
@@ -180,7 +212,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
     /// <summary>Sets offsets of a group, and keeps what is noted with them.</summary>
     /// <inheritdoc cref="WriteAsync" path="/returns"/>
-    public async Task<List<string>> CorrectAsync(LocalGroup group, Dictionary<TopicPartition, long> offsets, CancellationToken cancellation)
+    public async Task<List<string>> CorrectAsync(
+        LocalGroup group, Dictionary<TopicPartition, long> offsets, CancellationToken cancellation)
     {
         if (offsets.Count == 0)
         {
@@ -228,8 +261,11 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     }
 
     private async Task<List<MirroredOffsetChange>> PrepareChangesAsync(
-        LocalGroup group, Dictionary<TopicPartition, CommittedOffset> source, IReadOnlyDictionary<TopicPartition, CommittedOffset>? released,
-        IReadOnlyDictionary<TopicPartition, long> starts, CancellationToken cancellation)
+        LocalGroup group,
+        Dictionary<TopicPartition, CommittedOffset> source,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset>? released,
+        IReadOnlyDictionary<TopicPartition, long> starts,
+        CancellationToken cancellation)
     {
         var changes = new List<MirroredOffsetChange>();
         var movedOffsets = new Dictionary<TopicPartition, long>();
@@ -280,20 +316,25 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             && _topics[partition.Topic].State is not (MirrorState.Returning or MirrorState.HandingBack);
     }
 
-    private async Task<bool> TryMoveSharesAsync(LocalGroup group, Dictionary<TopicPartition, long> starts, CancellationToken cancellation)
+    private async Task<bool> TryMoveSharesAsync(
+        LocalGroup group, Dictionary<TopicPartition, long> starts, CancellationToken cancellation)
     {
-        var moved = await context.Own.Admin.AlterShareOffsetsAsync(group.Id, starts, cancellation).ConfigureAwait(false);
+        var moved =
+            await context.Own.Admin.AlterShareOffsetsAsync(group.Id, starts, cancellation).ConfigureAwait(false);
         switch (moved.Errors.Values.FirstOrDefault())
         {
             case null:
                 return true;
-            case { Code: ErrorCode.NonEmptyGroup } when starts.Keys.All(partition => _topics[partition.Topic].IsBeingForced()):
+            case { Code: ErrorCode.NonEmptyGroup } when starts.Keys.All(
+                partition => _topics[partition.Topic].IsBeingForced()):
                 // The coordinator has yet to learn of the cutover.
                 await Task.Delay(RetryBackoff, context.Time, cancellation);
                 return await TryMoveSharesAsync(group, starts, cancellation);
             case { Code: ErrorCode.NonEmptyGroup }:
-                AddWarning(group.Id, $"Its start offsets in {string.Join(", ", starts.Keys.Select(key => key.Topic).Distinct())} are pending while it "
-                    + "has members in this cluster. Stop them all for a moment.");
+                AddWarning(
+                    group.Id,
+                    $"Its start offsets in {string.Join(", ", starts.Keys.Select(key => key.Topic).Distinct())} are pending while it "
+                        + "has members in this cluster. Stop them all for a moment.");
                 return false;
             case var error:
                 Errors[group.Id] = error;
@@ -301,19 +342,24 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         }
     }
 
-    private MirroredOffsetChange CreateChange(LocalGroup group, TopicPartition partition, CommittedOffset? next, long sourceOffset) =>
+    private MirroredOffsetChange CreateChange(
+        LocalGroup group, TopicPartition partition, CommittedOffset? next, long sourceOffset) =>
         new(_topics[partition.Topic], partition.Partition, group.Stored.Offsets.GetValueOrDefault(partition), next, sourceOffset);
 
-    private async Task<List<string>> ApplyChangesAsync(Dictionary<string, List<MirroredOffsetChange>> changes, bool areShare, CancellationToken cancellation)
+    private async Task<List<string>> ApplyChangesAsync(
+        Dictionary<string, List<MirroredOffsetChange>> changes, bool areShare, CancellationToken cancellation)
     {
-        var written = await context.Own.Admin.CopyGroupOffsetsAsync(changes.Keys, areShare, group => changes[group], cancellation)
+        var written = await context.Own.Admin.CopyGroupOffsetsAsync(
+            changes.Keys, areShare, group => changes[group], cancellation)
             .ConfigureAwait(false);
         // A note that was skipped changes no offset, and is not worth waiting for.
-        return [.. CollectErrorsAndGetValues(written).Where(pair => pair.Value.Skipped > 0 && changes[pair.Key].Exists(change => change.Next is not null))
+        return [.. CollectErrorsAndGetValues(written)
+            .Where(pair => pair.Value.Skipped > 0 && changes[pair.Key].Exists(change => change.Next is not null))
             .Select(pair => pair.Key)];
     }
 
     private void AddWarning(string group, string text) => Notes.Add(new(SubjectOf(group), text, IsWarning: true));
 
-    private IReadOnlyDictionary<string, T> CollectErrorsAndGetValues<T>(Results<string, T> results) => LocalGroup.CollectErrorsAndGetValues(results, Errors);
+    private IReadOnlyDictionary<string, T> CollectErrorsAndGetValues<T>(Results<string, T> results) =>
+        LocalGroup.CollectErrorsAndGetValues(results, Errors);
 }

@@ -9,12 +9,20 @@ internal sealed class QueryOffsets
 {
     private readonly GroupPositions _positions = new();
 
-    /// <param name="group">The query's group in this cluster. The query is paused, so the source alone decides on its offsets.</param>
+    /// <param name="group">
+    /// The query's group in this cluster. The query is paused, so the source alone decides on its offsets.
+    /// </param>
     /// <param name="offsets">The query's offsets at the source.</param>
     /// <param name="output">The topic that it writes to.</param>
-    /// <returns>Whether the offsets here are final and their records have arrived, and a sentence if they are held back.</returns>
+    /// <returns>
+    /// Whether the offsets here are final and their records have arrived, and a sentence if they are held back.
+    /// </returns>
     public async Task<(bool IsSet, string? Pending)> CopyAsync(
-        MirrorContext context, string group, IReadOnlyDictionary<TopicPartition, long> offsets, string output, CancellationToken cancellation)
+        MirrorContext context,
+        string group,
+        IReadOnlyDictionary<TopicPartition, long> offsets,
+        string output,
+        CancellationToken cancellation)
     {
         var transfer = OffsetTransfer.OfAllTopics(context, []);
         var shared = offsets.Where(offset => transfer.LimitOf(offset.Key) is not null)
@@ -26,13 +34,17 @@ internal sealed class QueryOffsets
             return (false, null);
         }
 
-        var heldBack = await _positions.HoldAsync(context, [localGroup], source, [output], onlyLost: false, cancellation);
+        var heldBack =
+            await _positions.HoldAsync(context, [localGroup], source, [output], onlyLost: false, cancellation);
         var groupsToRetry = await transfer.WriteAsync([localGroup], source, heldBack, cancellation);
-        groupsToRetry.AddRange(await OffsetCut.ApplyAsync(context, transfer, [await ReadLocalGroupAsync()], cancellation));
+        groupsToRetry.AddRange(
+            await OffsetCut.ApplyAsync(context, transfer, [await ReadLocalGroupAsync()], cancellation));
         transfer.ThrowIfFailed();
 
         var pending = _positions.Describe(group);
-        var following = context.Topics.Where(topic => topic.CommonEnds() is null).Select(topic => topic.Name).ToHashSet();
+        var following = context.Topics.Where(topic => topic.CommonEnds() is null)
+            .Select(topic => topic.Name)
+            .ToHashSet();
         var inputs = offsets.Where(offset => following.Contains(offset.Key.Topic)).ToDictionary();
         var ends = await PartitionOffsets.FindAsync(context.Own, inputs.Keys, OffsetSpec.Latest, cancellation);
         var hasInputs = inputs.All(input => ends.TryGetValue(input.Key, out var end) && end >= input.Value);
@@ -44,12 +56,17 @@ internal sealed class QueryOffsets
         {
             var found = await transfer.ReadHereAsync([group], areShare: false, cancellation);
             transfer.ThrowIfFailed();
-            return found[0] with { Offsets = found[0].Offsets.ToDictionary(offset => offset.Key, offset => offset.Value with { IsCopied = true }) };
+            return found[0] with
+            {
+                Offsets = found[0].Offsets.ToDictionary(
+                    offset => offset.Key, offset => offset.Value with { IsCopied = true }),
+            };
         }
     }
 
     /// <summary>Sets the offsets as far as that needs no source.</summary>
     /// <param name="sealedTopics">The topics of a forced cutover, with their final ends; empty outside of one.</param>
-    public async Task CutAsync(MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics, CancellationToken cancellation) =>
+    public async Task CutAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics, CancellationToken cancellation) =>
         (await OffsetCut.RunAsync(context, sealedTopics, _positions, cancellation)).ThrowIfFailed();
 }

@@ -7,7 +7,9 @@ using Offsets = System.Collections.Generic.IReadOnlyDictionary<Milena.Model.Topi
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Holds the offsets of groups back from the source until their results have flowed back. Not thread-safe.</summary>
+/// <summary>
+/// Holds the offsets of groups back from the source until their results have flowed back. Not thread-safe.
+/// </summary>
 /// <remarks>If this cluster is lost during failback, applications continue at the source's offsets.</remarks>
 internal sealed class ReturnPositions
 {
@@ -15,7 +17,8 @@ internal sealed class ReturnPositions
 
     /// <param name="groups">With their offsets here.</param>
     /// <returns>For each group that is held back, its offsets whose results the source has.</returns>
-    public async Task<Dictionary<string, Offsets>> HoldAsync(MirrorContext context, IEnumerable<LocalGroup> groups, CancellationToken cancellation)
+    public async Task<Dictionary<string, Offsets>> HoldAsync(
+        MirrorContext context, IEnumerable<LocalGroup> groups, CancellationToken cancellation)
     {
         // A topic whose failback is requested counts also while the source does not take its records.
         var returned = context.Topics.Where(topic => topic.State > MirrorState.Switched)
@@ -24,7 +27,8 @@ internal sealed class ReturnPositions
         List<MissingRecords>? backlog = null;
         foreach (var group in groups)
         {
-            var offsets = group.Offsets.ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value.Offset, offset.Value.Metadata));
+            var offsets = group.Offsets.ToDictionary(
+                offset => offset.Key, offset => new CommittedOffset(offset.Value.Offset, offset.Value.Metadata));
             if (GroupOutputs.Of(context.Settings, group, offsets) is not { } mayWrite)
             {
                 continue;
@@ -37,7 +41,9 @@ internal sealed class ReturnPositions
                 _groups[group.Id] = positions;
             }
 
-            positions.Add(offsets, backlog.Where(mayWrite).ToDictionary(missing => missing.Partition, missing => missing.Required));
+            positions.Add(
+                offsets,
+                backlog.Where(mayWrite).ToDictionary(missing => missing.Partition, missing => missing.Required));
             positions.Release(returned);
             if (positions.IsPending)
             {
@@ -53,14 +59,17 @@ internal sealed class ReturnPositions
         $"Its newest offsets flow back after records that may be its results: {Backlog.Describe(_groups[group].Newest)}.";
 
     /// <summary>Forgets all other groups.</summary>
-    public void Retain(IEnumerable<string> groups) => _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
+    public void Retain(IEnumerable<string> groups) =>
+        _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
 
     /// <remarks>No transaction is open at a common end, so each is a last stable offset too.</remarks>
     private static IEnumerable<(TopicPartition, LogEnds)> GetSourceEnds(MirrorContext context, MirrorTopic topic)
     {
         var ends = context.CommonEnds(topic) ?? [];
         return Enumerable.Range(0, topic.PartitionCount)
-            .Select(index => (new TopicPartition(topic.Name, index), new LogEnds(ends.ElementAtOrDefault(index), ends.ElementAtOrDefault(index))));
+            .Select(
+                index => (new TopicPartition(topic.Name, index),
+                    new LogEnds(ends.ElementAtOrDefault(index), ends.ElementAtOrDefault(index))));
     }
 
     private static async Task<List<MissingRecords>> ReadBacklogAsync(

@@ -22,13 +22,21 @@ internal sealed class TrackedGroup(string id, bool isShare)
 
     public bool WaitsForLostRecords { get; set; }
 
-    /// <summary>A repartition topic that has lost records whose results have not arrived, if no position is known that writes them again.</summary>
+    /// <summary>
+    /// A repartition topic that has lost records whose results have not arrived, if no position is known that writes
+    /// them again.
+    /// </summary>
     public string? PurgedTopic { get; private set; }
 
     public IEnumerable<string> RepartitionTopics =>
-        Released.Keys.Select(partition => partition.Topic).Distinct().Where(topic => GroupOutputs.IsRepartition(id, topic));
+        Released.Keys.Select(partition => partition.Topic)
+            .Distinct()
+            .Where(topic => GroupOutputs.IsRepartition(id, topic));
 
-    /// <summary>Takes the offsets that were here first, or that a client has committed. <see cref="OffsetRefresh"/> stores unsafe ones.</summary>
+    /// <summary>
+    /// Takes the offsets that were here first, or that a client has committed. <see cref="OffsetRefresh"/> stores
+    /// unsafe ones.
+    /// </summary>
     public void KeepStored(LocalGroup here, IEnumerable<TopicPartition> partitions)
     {
         foreach (var partition in partitions)
@@ -55,20 +63,25 @@ internal sealed class TrackedGroup(string id, bool isShare)
     }
 
     /// <summary>
-    /// Moves the inputs back if records of a repartition topic are gone before their results have arrived. The application deletes them at the
-    /// source once it has committed, and the log start here follows.
+    /// Moves the inputs back if records of a repartition topic are gone before their results have arrived. The
+    /// application deletes them at the source once it has committed, and the log start here follows.
     /// </summary>
     /// <param name="repartitions">All partitions of its repartition topics that follow the source.</param>
     public void RewindIfPurged(
-        List<TopicPartition> repartitions, IReadOnlyDictionary<TopicPartition, long> starts, Dictionary<TopicPartition, LogEnds> ends)
+        List<TopicPartition> repartitions,
+        IReadOnlyDictionary<TopicPartition, long> starts,
+        Dictionary<TopicPartition, LogEnds> ends)
     {
         if (Positions.Released is { } position && repartitions.Count > 0 && repartitions.All(ends.ContainsKey))
         {
-            _rewindPoints.Add(position, repartitions.ToDictionary(partition => partition, partition => ends[partition].End));
+            _rewindPoints.Add(
+                position, repartitions.ToDictionary(partition => partition, partition => ends[partition].End));
         }
 
-        var purged = repartitions.Where(partition => starts.GetValueOrDefault(partition) > Released.GetValueOrDefault(partition).Offset).ToList();
-        var inputs = Released.Where(input => input.Value.Offset > 0 && !GroupOutputs.IsRepartition(id, input.Key.Topic)).ToList();
+        var purged = repartitions.Where(
+            partition => starts.GetValueOrDefault(partition) > Released.GetValueOrDefault(partition).Offset).ToList();
+        var inputs = Released.Where(input => input.Value.Offset > 0 && !GroupOutputs.IsRepartition(id, input.Key.Topic))
+            .ToList();
         PurgedTopic = null;
         if (purged.Count == 0 || inputs.Count == 0)
         {

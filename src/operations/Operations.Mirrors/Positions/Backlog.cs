@@ -4,7 +4,9 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Positions;
 
 /// <summary>A partition in which the source has records that this cluster lacks.</summary>
-/// <param name="Required">With these ends, this cluster has all that was committed at the source before the reading.</param>
+/// <param name="Required">
+/// With these ends, this cluster has all that was committed at the source before the reading.
+/// </param>
 /// <param name="IsTransactional">Whether transactions write to it. True if the source does not tell.</param>
 /// <param name="IsLost">Whether the records will never arrive.</param>
 internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required, bool IsTransactional, bool IsLost);
@@ -12,16 +14,26 @@ internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required
 /// <summary>Reads which records of the source have arrived in this cluster, and which have not.</summary>
 internal static class Backlog
 {
-    /// <summary>Call it after reading a position: the result then covers all that the reader had written by that position.</summary>
-    /// <param name="topics">Null for all that can be mirrored. Topics that the mirror does not take are left out.</param>
+    /// <summary>
+    /// Call it after reading a position: the result then covers all that the reader had written by that position.
+    /// </summary>
+    /// <param name="topics">
+    /// Null for all that can be mirrored. Topics that the mirror does not take are left out.
+    /// </param>
     public static async Task<List<MissingRecords>> ReadAsync(
         MirrorContext context, IReadOnlyCollection<string>? topics, CancellationToken cancellation)
     {
         var mirrored = context.Topics.ToDictionary(topic => topic.Name);
         var source = context.Source.Admin;
-        topics ??= [.. (await source.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Except(context.RejectedTopics)];
+        topics ??=
+        [
+            .. (await source.ListTopicsAsync(cancellation: cancellation))
+                .Select(topic => topic.Name)
+                .Except(context.RejectedTopics),
+        ];
         var described = await source.DescribeTopicsAsync(topics.Where(IsCopiedFromSource), cancellation: cancellation);
-        if (described.Errors.Values.Any(error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.TopicAuthorizationFailed)))
+        if (described.Errors.Values.Any(
+            error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.TopicAuthorizationFailed)))
         {
             described.ThrowIfFailed();
         }
@@ -31,16 +43,22 @@ internal static class Backlog
             let id = mirrored.GetValueOrDefault(topic.Name)?.SourceTopicId ?? Guid.Empty
             where id == Guid.Empty || id == topic.Id
             from partition in topic.Partitions
-            select (Name: new TopicPartition(topic.Name, partition.Partition), HasLeader: partition.Leader is not null)).ToList();
+            select (Name: new TopicPartition(topic.Name, partition.Partition),
+                HasLeader: partition.Leader is not null)).ToList();
         var withLeader = partitions.Where(partition => partition.HasLeader).Select(partition => partition.Name);
         var ends = await ListEndOffsetsAsync(source, withLeader, readCommitted: false, cancellation);
         var arrived = await ReadArrivedAsync(context, partitions.Select(partition => partition.Name), cancellation);
-        var behind = ends.Where(end => end.Value > arrived.GetValueOrDefault(end.Key).Stable).Select(end => end.Key).ToList();
+        var behind = ends.Where(end => end.Value > arrived.GetValueOrDefault(end.Key).Stable)
+            .Select(end => end.Key)
+            .ToList();
         var producers = (await source.DescribeProducersAsync(behind, cancellation)).Values;
-        var ongoing = await FindOngoingProducersAsync(source, producers.Values.SelectMany(states => states), cancellation);
+        var ongoing =
+            await FindOngoingProducersAsync(source, producers.Values.SelectMany(states => states), cancellation);
 
-        // A group's offsets may show before the other markers of their transaction. These are written by now, unless a producer is still open.
-        var transactional = behind.Where(partition => producers.GetValueOrDefault(partition)?.Any(IsTransactional) != false).ToHashSet();
+        // A group's offsets may show before the other markers of their transaction. These are written by now, unless a
+        // producer is still open.
+        var transactional = behind.Where(
+            partition => producers.GetValueOrDefault(partition)?.Any(IsTransactional) != false).ToHashSet();
         var endsAfterMarkers = await ListEndOffsetsAsync(source, transactional, false, cancellation);
         return
         [
@@ -73,38 +91,49 @@ internal static class Backlog
             }
 
             var mayBeCommitting = producers.GetValueOrDefault(partition)
-                ?.Any(producer => producer.TransactionStart is not null && !ongoing.Contains(producer.ProducerId)) != false;
+                ?.Any(
+                    producer =>
+                        producer.TransactionStart is not null && !ongoing.Contains(producer.ProducerId)) != false;
             return new LogEnds(end, Stable: mayBeCommitting ? end : 0);
         }
     }
 
-    /// <summary>How far partitions of this cluster have the source's records. Leaves out those for which that is not known.</summary>
+    /// <summary>
+    /// How far partitions of this cluster have the source's records. Leaves out those for which that is not known.
+    /// </summary>
     public static async Task<Dictionary<TopicPartition, LogEnds>> ReadArrivedAsync(
         MirrorContext context, IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {
         var wanted = partitions.ToLookup(partition => partition.Topic);
         var following = context.Topics.Where(topic => wanted.Contains(topic.Name) && !topic.HasLeftSource()).ToList();
-        var described = await context.Own.Admin.DescribeTopicsAsync(following.Select(topic => topic.Name), cancellation: cancellation);
+        var described = await context.Own.Admin.DescribeTopicsAsync(
+            following.Select(topic => topic.Name), cancellation: cancellation);
         var partitionsWithLeader = described.Values.Values
             .SelectMany(topic => topic.Partitions.Where(partition => partition.Leader is not null)
                 .Select(partition => new TopicPartition(topic.Name, partition.Partition)).Intersect(wanted[topic.Name]))
             .ToList();
-        var stable = await ListEndOffsetsAsync(context.Own.Admin, partitionsWithLeader, readCommitted: true, cancellation);
-        var ends = await ListEndOffsetsAsync(context.Own.Admin, partitionsWithLeader, readCommitted: false, cancellation);
+        var stable =
+            await ListEndOffsetsAsync(context.Own.Admin, partitionsWithLeader, readCommitted: true, cancellation);
+        var ends =
+            await ListEndOffsetsAsync(context.Own.Admin, partitionsWithLeader, readCommitted: false, cancellation);
 
-        // A forced cutover that has begun meanwhile appends markers, and lets writers in. Those offsets are not the source's.
+        // A forced cutover that has begun meanwhile appends markers, and lets writers in. Those offsets are not the
+        // source's.
         var latest = context.FindLatestTopics();
         var stillFollowing = latest.Where(topic => !topic.HasLeftSource()).Select(topic => topic.Name).ToHashSet();
         return ends.Where(end => stillFollowing.Contains(end.Key.Topic) && stable.ContainsKey(end.Key))
             .Select(end => (end.Key, new LogEnds(end.Value, stable[end.Key])))
-            .Concat(latest.Where(topic => wanted.Contains(topic.Name) && topic.HasLeftSource()).SelectMany(topic => GetFinalEnds(context, topic)))
+            .Concat(
+                latest.Where(topic => wanted.Contains(topic.Name) && topic.HasLeftSource())
+                    .SelectMany(topic => GetFinalEnds(context, topic)))
             .ToDictionary();
     }
 
     /// <summary>Names the records that a position waits for: "orders-0 up to offset 299".</summary>
     public static string Describe(IReadOnlyDictionary<TopicPartition, LogEnds> results)
     {
-        var sorted = results.OrderBy(result => result.Key.Topic, StringComparer.Ordinal).ThenBy(result => result.Key.Partition);
+        var sorted = results.OrderBy(result => result.Key.Topic, StringComparer.Ordinal)
+            .ThenBy(result => result.Key.Partition);
         return Diagnostics.Checks.Names([.. sorted.Select(result => DescribePartition(result.Key, result.Value))]);
 
         static string DescribePartition(TopicPartition partition, LogEnds ends)
@@ -118,7 +147,8 @@ internal static class Backlog
         }
     }
 
-    public static bool IsTransactional(ProducerState producer) => producer.CoordinatorEpoch is not null || producer.TransactionStart is not null;
+    public static bool IsTransactional(ProducerState producer) =>
+        producer.CoordinatorEpoch is not null || producer.TransactionStart is not null;
 
     private static IEnumerable<(TopicPartition, LogEnds)> GetFinalEnds(MirrorContext context, MirrorTopic topic)
     {
@@ -127,7 +157,10 @@ internal static class Backlog
         return ends.Select((end, index) => (new TopicPartition(topic.Name, index), end));
     }
 
-    /// <summary>The producers whose open transactions have not begun to commit. The source lists only those that the mirror may describe.</summary>
+    /// <summary>
+    /// The producers whose open transactions have not begun to commit. The source lists only those that the mirror may
+    /// describe.
+    /// </summary>
     private static async Task<HashSet<long>> FindOngoingProducersAsync(
         AdminClient source, IEnumerable<ProducerState> producers, CancellationToken cancellation)
     {
@@ -138,7 +171,11 @@ internal static class Backlog
 
         try
         {
-            return [.. (await source.ListTransactionsAsync(["Ongoing"], cancellation: cancellation)).Select(transaction => transaction.ProducerId)];
+            return
+            [
+                .. (await source.ListTransactionsAsync(["Ongoing"], cancellation: cancellation))
+                    .Select(transaction => transaction.ProducerId),
+            ];
         }
         catch (ClientException)
         {
@@ -152,6 +189,7 @@ internal static class Backlog
     {
         var specs = partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest);
         var ends = await admin.ListOffsetsAsync(specs, readCommitted, cancellation);
-        return ends.Values.Where(end => end.Value.Offset is not null).ToDictionary(end => end.Key, end => end.Value.Offset!.Value);
+        return ends.Values.Where(end => end.Value.Offset is not null)
+            .ToDictionary(end => end.Key, end => end.Value.Offset!.Value);
     }
 }

@@ -6,8 +6,14 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Positions;
 
-/// <summary>The ends of a topic's partitions before a forced cutover aborted their open transactions. Marks of the topic store them.</summary>
-/// <remarks>An abort marker may take the offset of the source's commit marker, so equal end offsets do not show that results have arrived.</remarks>
+/// <summary>
+/// The ends of a topic's partitions before a forced cutover aborted their open transactions. Marks of the topic store
+/// them.
+/// </summary>
+/// <remarks>
+/// An abort marker may take the offset of the source's commit marker, so equal end offsets do not show that results
+/// have arrived.
+/// </remarks>
 internal static class ForcedEnds
 {
     /// <summary>Its value is the id of the cutover. The marks with this prefix and a number hold the ends.</summary>
@@ -33,7 +39,8 @@ internal static class ForcedEnds
         {
             foreach (var pair in text.Split(','))
             {
-                var offsets = Array.ConvertAll(pair.Split(':'), number => long.Parse(number, CultureInfo.InvariantCulture));
+                var offsets = Array.ConvertAll(
+                    pair.Split(':'), number => long.Parse(number, CultureInfo.InvariantCulture));
                 ends.Add(new LogEnds(End: offsets[0], Stable: offsets[1]));
             }
         }
@@ -42,18 +49,22 @@ internal static class ForcedEnds
     }
 
     /// <param name="topics">Sealed, with their final ends.</param>
-    public static async Task StoreAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    public static async Task StoreAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
-        var described = await context.Own.Admin.DescribeTopicsAsync(topics.Select(topic => topic.Name), cancellation: cancellation);
+        var described =
+            await context.Own.Admin.DescribeTopicsAsync(topics.Select(topic => topic.Name), cancellation: cancellation);
         var ends = topics.ToDictionary(topic => topic.Name, topic => new LogEnds[topic.PartitionCount]);
         await Parallel.ForEachAsync(
             topics.SelectMany(topic => topic.Partitions, (topic, partition) => (Topic: topic, Partition: partition)),
             new ParallelOptions { MaxDegreeOfParallelism = MaxParallelFetches, CancellationToken = cancellation },
             async (next, token) => ends[next.Topic.Name][next.Partition.Partition] =
-                await ReadEndsBeforeAbortsAsync(context.Own, described[next.Topic.Name], next.Partition, next.Topic.Since - MaxClockSkew, token));
+                await ReadEndsBeforeAbortsAsync(
+                    context.Own, described[next.Topic.Name], next.Partition, next.Topic.Since - MaxClockSkew, token));
         foreach (var topicChunk in topics.Chunk(TopicsPerRequest))
         {
-            await context.ChangeAsync(MirrorAction.Mark, new() { Topics = [.. topicChunk.Select(WithMarks)] }, cancellation);
+            await context.ChangeAsync(
+                MirrorAction.Mark, new() { Topics = [.. topicChunk.Select(WithMarks)] }, cancellation);
         }
 
         AlterMirrorRequest.AlteredTopic WithMarks(MirrorTopic topic)
@@ -62,19 +73,34 @@ internal static class ForcedEnds
             alteredTopic.Values =
             [
                 new() { Name = Mark, Value = topic.Marks[MirrorMarks.Switch] },
-                .. ends[topic.Name].Select(end => string.Create(CultureInfo.InvariantCulture, $"{end.End}:{end.Stable}")).Chunk(PartitionsPerMark)
-                    .Select((pairs, chunk) => new AlterMirrorRequest.NamedValue { Name = $"{Mark}.{chunk}", Value = string.Join(',', pairs) }),
+                .. ends[topic.Name].Select(
+                    end => string.Create(CultureInfo.InvariantCulture, $"{end.End}:{end.Stable}"))
+                    .Chunk(PartitionsPerMark)
+                    .Select(
+                        (pairs, chunk) => new AlterMirrorRequest.NamedValue
+                        {
+                            Name = $"{Mark}.{chunk}",
+                            Value = string.Join(',', pairs),
+                        }),
             ];
             return alteredTopic;
         }
     }
 
-    /// <summary>Goes back over the abort markers at the end of a log that were written since the cutover began.</summary>
+    /// <summary>
+    /// Goes back over the abort markers at the end of a log that were written since the cutover began.
+    /// </summary>
     private static async Task<LogEnds> ReadEndsBeforeAbortsAsync(
-        MilenaClient own, TopicDescription topic, MirrorPartition partition, DateTimeOffset since, CancellationToken cancellation)
+        MilenaClient own,
+        TopicDescription topic,
+        MirrorPartition partition,
+        DateTimeOffset since,
+        CancellationToken cancellation)
     {
         var ends = new LogEnds(partition.EndOffset, partition.EndOffset);
-        while (ends.End > 0 && await FindAbortAsync(own, topic, partition.Partition, ends.End - 1, since, cancellation) is { } firstOffset)
+        while (ends.End > 0
+            && await FindAbortAsync(own, topic, partition.Partition, ends.End - 1, since, cancellation)
+                is { } firstOffset)
         {
             ends = new LogEnds(ends.End - 1, Math.Min(ends.Stable, firstOffset));
         }
@@ -82,20 +108,34 @@ internal static class ForcedEnds
         return ends;
     }
 
-    /// <returns>The first offset of the transaction that a marker at this offset aborts; null if there is no such marker.</returns>
+    /// <returns>
+    /// The first offset of the transaction that a marker at this offset aborts; null if there is no such marker.
+    /// </returns>
     private static async Task<long?> FindAbortAsync(
-        MilenaClient own, TopicDescription topic, int partition, long offset, DateTimeOffset since, CancellationToken cancellation)
+        MilenaClient own,
+        TopicDescription topic,
+        int partition,
+        long offset,
+        DateTimeOffset since,
+        CancellationToken cancellation)
     {
         var name = new TopicPartition(topic.Name, partition);
-        var leader = topic.Partitions[partition].Leader ?? throw new ClientException(ErrorCode.LeaderNotAvailable, $"{name} has no leader.");
-        var wanted = new FetchRequest.FetchPartition { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 };
+        var leader = topic.Partitions[partition].Leader
+            ?? throw new ClientException(ErrorCode.LeaderNotAvailable, $"{name} has no leader.");
+        var wanted = new FetchRequest.FetchPartition
+        {
+            Partition = partition,
+            FetchOffset = offset,
+            PartitionMaxBytes = 1,
+        };
         var request = new FetchRequest
         {
             IsolationLevel = 1,
             MaxBytes = 1,
             Topics = [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [wanted] }],
         };
-        using var response = await own.Cluster.RequestAsync<FetchResponse>(leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation);
+        using var response = await own.Cluster.RequestAsync<FetchResponse>(
+            leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation);
         var data = response.Message.Responses.SelectMany(fetched => fetched.Partitions).FirstOrDefault();
         var error = data?.ErrorCode ?? response.Message.ErrorCode;
         if (data is null || error is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
@@ -108,12 +148,15 @@ internal static class ForcedEnds
             return null;
         }
 
-        var isCutoverMarker = header.IsControl && header.BaseOffset == offset && header.MaxTimestamp >= since.ToUnixTimeMilliseconds();
+        var isCutoverMarker = header.IsControl
+            && header.BaseOffset == offset
+            && header.MaxTimestamp >= since.ToUnixTimeMilliseconds();
         if (!isCutoverMarker)
         {
             return null;
         }
 
-        return data.AbortedTransactions?.Find(aborted => aborted.ProducerId == header.ProducerId && aborted.FirstOffset < offset)?.FirstOffset;
+        return data.AbortedTransactions?.Find(
+            aborted => aborted.ProducerId == header.ProducerId && aborted.FirstOffset < offset)?.FirstOffset;
     }
 }

@@ -11,12 +11,16 @@ internal readonly record struct LogEnds(long End, long Stable)
     public bool Covers(LogEnds required) => End >= required.End && Stable >= required.Stable;
 }
 
-/// <summary>Holds the positions of one reader back until the results that it had written by then have arrived. No I/O.</summary>
+/// <summary>
+/// Holds the positions of one reader back until the results that it had written by then have arrived. No I/O.
+/// </summary>
 /// <typeparam name="T">A position in all of the reader's inputs.</typeparam>
 internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
     where T : class
 {
-    /// <summary>Beyond this many, every second position is dropped. A reader then repeats more records, and skips none.</summary>
+    /// <summary>
+    /// Beyond this many, every second position is dropped. A reader then repeats more records, and skips none.
+    /// </summary>
     internal const int MaxPending = 64;
 
     /// <summary>The oldest comes first.</summary>
@@ -28,7 +32,8 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
     public bool IsPending => _pending.Count > 0;
 
     /// <summary>What the newest position waits for.</summary>
-    public IReadOnlyDictionary<TopicPartition, LogEnds> Newest => IsPending ? _pending[^1].Results : new Dictionary<TopicPartition, LogEnds>();
+    public IReadOnlyDictionary<TopicPartition, LogEnds> Newest =>
+        IsPending ? _pending[^1].Results : new Dictionary<TopicPartition, LogEnds>();
 
     /// <summary>The partitions that any position waits for.</summary>
     public IEnumerable<TopicPartition> Awaited => _pending.SelectMany(pending => pending.Results.Keys).Distinct();
@@ -36,7 +41,9 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
     /// <summary>Whether this is the released position, and no other waits.</summary>
     public bool IsReleased(T position) => !IsPending && Released is not null && areEqual(Released, position);
 
-    /// <param name="results">The ends that this cluster lacks of the reader's outputs. They must be read after the position.</param>
+    /// <param name="results">
+    /// The ends that this cluster lacks of the reader's outputs. They must be read after the position.
+    /// </param>
     public void Add(T position, IReadOnlyDictionary<TopicPartition, LogEnds> results)
     {
         if (IsReleased(position))
@@ -49,7 +56,8 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
             // Each reading covers all results of the position, so the lower one holds for each partition.
             var earlier = _pending[^1].Results;
             results = results.Where(result => earlier.ContainsKey(result.Key)).ToDictionary(
-                result => result.Key, result => result.Value.Covers(earlier[result.Key]) ? earlier[result.Key] : result.Value);
+                result => result.Key,
+                result => result.Value.Covers(earlier[result.Key]) ? earlier[result.Key] : result.Value);
             _pending.RemoveAt(_pending.Count - 1);
         }
         else if (_pending.Count == MaxPending)
@@ -67,14 +75,18 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
         {
             var (position, results) = _pending[index];
             _pending[index] = (position, results.ToDictionary(
-                result => result.Key, result => result.Value with { End = Math.Max(result.Value.End, ends.GetValueOrDefault(result.Key)) }));
+                result => result.Key,
+                result => result.Value with { End = Math.Max(result.Value.End, ends.GetValueOrDefault(result.Key)) }));
         }
     }
 
-    /// <param name="arrived">How far the source's records are in this cluster. A partition that is left out has none.</param>
+    /// <param name="arrived">
+    /// How far the source's records are in this cluster. A partition that is left out has none.
+    /// </param>
     public void Release(IReadOnlyDictionary<TopicPartition, LogEnds> arrived)
     {
-        var newest = _pending.FindLastIndex(pending => pending.Results.All(result => arrived.GetValueOrDefault(result.Key).Covers(result.Value)));
+        var newest = _pending.FindLastIndex(
+            pending => pending.Results.All(result => arrived.GetValueOrDefault(result.Key).Covers(result.Value)));
         if (newest >= 0)
         {
             Released = _pending[newest].Position;

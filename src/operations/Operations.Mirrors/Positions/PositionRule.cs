@@ -2,8 +2,12 @@ namespace Milena.Operations.Mirrors.Positions;
 
 /// <summary>The offsets between which a position of the source is valid in a partition of this cluster.</summary>
 /// <param name="Start">The log start offset here.</param>
-/// <param name="SharedEnd">Below this offset both clusters are known to have the same records. Unbounded while the partition follows.</param>
-/// <param name="HasFlowedBack">Whether records have flowed to the source. The clusters may then share more than this node knows.</param>
+/// <param name="SharedEnd">
+/// Below this offset both clusters are known to have the same records. Unbounded while the partition follows.
+/// </param>
+/// <param name="HasFlowedBack">
+/// Whether records have flowed to the source. The clusters may then share more than this node knows.
+/// </param>
 internal readonly record struct PartitionBounds(long Start, long SharedEnd, bool HasFlowedBack = false);
 
 /// <summary>Decides where a reader of the source continues in this cluster. No I/O.</summary>
@@ -22,11 +26,13 @@ internal static class PositionRule
             return Math.Min(processed, bounds.SharedEnd);
         }
 
-        // The source's offset may be this cluster's own, which has flowed back. Its results are here, whatever the source has lost.
+        // The source's offset may be this cluster's own, which has flowed back. Its results are here, whatever the
+        // source has lost.
         return Math.Max(Math.Min(processed, bounds.SharedEnd), Math.Min(source, stored ?? 0));
     }
 
     /// <summary>Where a reader continues in a partition that gets no more records of the source.</summary>
     /// <param name="stored">Its offset here; null for none.</param>
-    public static long AtSwitch(long? stored, PartitionBounds bounds) => Math.Min(stored ?? bounds.Start, bounds.SharedEnd);
+    public static long AtSwitch(long? stored, PartitionBounds bounds) =>
+        Math.Min(stored ?? bounds.Start, bounds.SharedEnd);
 }

@@ -3,10 +3,13 @@ using Offsets = System.Collections.Generic.IReadOnlyDictionary<Milena.Model.Topi
 
 namespace Milena.Operations.Mirrors.Positions;
 
-/// <summary>Finds the newest position in an application's inputs from which it needs no record of its repartition topics. No I/O.</summary>
+/// <summary>
+/// Finds the newest position in an application's inputs from which it needs no record of its repartition topics. No
+/// I/O.
+/// </summary>
 /// <remarks>
-/// Each point has read the repartition topics up to their ends at the point before. A record passes each topic at most once, so with N topics,
-/// all results of the inputs from N points ago have arrived.
+/// Each point has read the repartition topics up to their ends at the point before. A record passes each topic at most
+/// once, so with N topics, all results of the inputs from N points ago have arrived.
 /// </remarks>
 internal sealed class RewindPoints
 {
@@ -17,7 +20,9 @@ internal sealed class RewindPoints
     public Offsets? Safe { get; private set; }
 
     /// <param name="released">A position whose results have arrived.</param>
-    /// <param name="ends">The ends of the repartition topics that it reads. They must be read after it was released.</param>
+    /// <param name="ends">
+    /// The ends of the repartition topics that it reads. They must be read after it was released.
+    /// </param>
     public void Add(Offsets released, IReadOnlyDictionary<TopicPartition, long> ends)
     {
         var topicCount = ends.Keys.Select(partition => partition.Topic).Distinct().Count();

@@ -5,9 +5,17 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Services;
 
-/// <summary>Keeps a stopped copy of each connector of the source, with its offsets, and releases it when the original has stopped.</summary>
-/// <remarks>A copy has the mark <c>STATE:HASH:MIRROR</c> among its settings until it is started. The hash is of the settings as copied.</remarks>
-/// <param name="openWorker">Makes a client of this node's worker, which the copier disposes; returns null if the node has none.</param>
+/// <summary>
+/// Keeps a stopped copy of each connector of the source, with its offsets, and releases it when the original has
+/// stopped.
+/// </summary>
+/// <remarks>
+/// A copy has the mark <c>STATE:HASH:MIRROR</c> among its settings until it is started. The hash is of the settings as
+/// copied.
+/// </remarks>
+/// <param name="openWorker">
+/// Makes a client of this node's worker, which the copier disposes; returns null if the node has none.
+/// </param>
 public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopier, IDisposable
 {
     private const string Held = "held";
@@ -19,7 +27,10 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     /// <summary>A worker of this cluster, for supervisors on nodes without one.</summary>
     private const string OwnUrl = "connect.own.url";
 
-    /// <summary>A worker checks settings by logging in to the connector's database, which must not get a wrong password every few seconds.</summary>
+    /// <summary>
+    /// A worker checks settings by logging in to the connector's database, which must not get a wrong password every
+    /// few seconds.
+    /// </summary>
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, ConnectorOffsetCopy> _offsets = [];
@@ -58,11 +69,13 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
 
         const string Orphan = $"The source has deleted it, so its last offsets are not known. To run it, unset {ListedConnector.MarkSetting}.";
-        notes.AddRange(copies.Values.Where(copy => !originals.ContainsKey(copy.Name) && ParseMark(copy, context) is (Held, _))
-            .Select(copy => new MirrorNote(copy.Name, Orphan)));
+        notes.AddRange(
+            copies.Values.Where(copy => !originals.ContainsKey(copy.Name) && ParseMark(copy, context) is (Held, _))
+                .Select(copy => new MirrorNote(copy.Name, Orphan)));
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
-            notes.Add(new("way back", "Connectors and the offsets of source connectors do not flow back. Stop one here before it runs there again."));
+            notes.Add(
+                new("way back", "Connectors and the offsets of source connectors do not flow back. Stop one here before it runs there again."));
         }
 
         foreach (var deletedName in _offsets.Keys.Union(_rejected.Keys).Except(originals.Keys).ToList())
@@ -72,13 +85,17 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
 
         // Poll faster while a user waits for a handover.
-        var isHandoverPending = originals.Values.Any(original => original.IsStopped && copies.GetValueOrDefault(original.Name)?.Mark is not null);
+        var isHandoverPending = originals.Values.Any(
+            original => original.IsStopped && copies.GetValueOrDefault(original.Name)?.Mark is not null);
         Interval = TimeSpan.FromSeconds(isHandoverPending ? 1 : 5);
         return notes;
     }
 
-    /// <summary>A source connector that is idle now would write its next records to the source, after the cutover.</summary>
-    public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    /// <summary>
+    /// A source connector that is idle now would write its next records to the source, after the cutover.
+    /// </summary>
+    public async Task FinishAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         await ReleaseAllAsync(context, cancellation);
         var source = CreateSourceService(context);
@@ -95,7 +112,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
     }
 
-    public async Task FinishAloneAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    public async Task FinishAloneAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         if (_own is null || _offsets.Count == 0)
         {
@@ -119,7 +137,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         _own?.Dispose();
     }
 
-    /// <summary>Leaders report compaction gaps only until the cutover, and may have copied one since the last round.</summary>
+    /// <summary>
+    /// Leaders report compaction gaps only until the cutover, and may have copied one since the last round.
+    /// </summary>
     private Task ReleaseAllAsync(MirrorContext context, CancellationToken cancellation) =>
         Task.WhenAll(_offsets.Values.Select(offsets => offsets.ReleaseAsync(context, cancellation)));
 
@@ -135,10 +155,12 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             return SourceService.Open(context.Settings, url);
         }
 
-        throw new InvalidOperationException($"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
+        throw new InvalidOperationException(
+            $"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
     }
 
-    private static JsonService CreateLocalService(HttpClient client) => new(client, client.BaseAddress!, "This cluster's worker", "application/json");
+    private static JsonService CreateLocalService(HttpClient client) =>
+        new(client, client.BaseAddress!, "This cluster's worker", "application/json");
 
     private JsonService CreateSourceService(MirrorContext context)
     {
@@ -162,11 +184,19 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             return new(original.Name, "This cluster has its own connector of this name. Nothing is copied to it.");
         }
 
-        return new(original.Name, "Both clusters have a connector of this name that is not stopped. Stop one of them.", IsWarning: true);
+        return new(
+            original.Name,
+            "Both clusters have a connector of this name that is not stopped. Stop one of them.",
+            IsWarning: true);
     }
 
     private async Task<MirrorNote?> CopyConnectorAsync(
-        MirrorContext context, ListedConnector original, ListedConnector? copy, JsonService source, JsonService own, CancellationToken cancellation)
+        MirrorContext context,
+        ListedConnector original,
+        ListedConnector? copy,
+        JsonService source,
+        JsonService own,
+        CancellationToken cancellation)
     {
         var name = original.Name;
         var mark = copy is null ? null : ParseMark(copy, context);
@@ -190,7 +220,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
         if (!context.Marks.ContainsKey(CopiedMarkPrefix + name))
         {
-            await context.MarkAsync(new Dictionary<string, string?> { [CopiedMarkPrefix + name] = "copied" }, cancellation);
+            await context.MarkAsync(
+                new Dictionary<string, string?> { [CopiedMarkPrefix + name] = "copied" }, cancellation);
         }
 
         var (state, copiedHash) = mark!.Value;
@@ -204,7 +235,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         _offsets[name] = offsets;
         var obstacle = await offsets.CopyAsync(context, original, source, own, cancellation);
         await SetStateAsync(obstacle is null ? Ready : Held);
-        var text = obstacle is null ? $"It is ready, with its last offsets: milena connect resume {name}" : $"It is stopped here. {obstacle}";
+        var text = obstacle is null
+            ? $"It is ready, with its last offsets: milena connect resume {name}"
+            : $"It is stopped here. {obstacle}";
         if (isChangedHere && copiedHash != original.Hash)
         {
             text += " (Its settings have changed on both sides. This cluster's stay.)";
@@ -228,10 +261,13 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     {
         if (original.Settings.Values.Contains("[hidden]"))
         {
-            throw new ServiceException(403, "The source's worker hides its passwords. The mirror's user there needs Alter on the cluster.");
+            throw new ServiceException(
+                403, "The source's worker hides its passwords. The mirror's user there needs Alter on the cluster.");
         }
 
-        if (_rejected.TryGetValue(original.Name, out var last) && last.Hash == original.Hash && context.Time.GetElapsedTime(last.At) < RetryBackoff)
+        if (_rejected.TryGetValue(original.Name, out var last)
+            && last.Hash == original.Hash
+            && context.Time.GetElapsedTime(last.At) < RetryBackoff)
         {
             throw last.Error;
         }
@@ -241,7 +277,12 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         {
             if (isNew)
             {
-                var connector = new JsonObject { ["name"] = original.Name, ["config"] = settings, ["initial_state"] = "STOPPED" };
+                var connector = new JsonObject
+                {
+                    ["name"] = original.Name,
+                    ["config"] = settings,
+                    ["initial_state"] = "STOPPED",
+                };
                 await own.SendAsync(HttpMethod.Post, "connectors", connector, cancellation);
                 return;
             }
@@ -266,7 +307,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     /// <summary>Workers quote settings in their messages.</summary>
     private static string DescribeError(ServiceException error, ListedConnector original, ListedConnector? copy)
     {
-        // The second text is that of Kafka's worker, and of Milena's up to 0.3.0. The status does not tell this error from others.
+        // The second text is that of Kafka's worker, and of Milena's up to 0.3.0. The status does not tell this error
+        // from others.
         if (error.Message.StartsWith("No connector class named", StringComparison.Ordinal)
             || error.Message.StartsWith("Failed to find any class", StringComparison.Ordinal))
         {

@@ -14,8 +14,8 @@ internal sealed class ConnectorOffsetCopy
     private const string LastOffsets = "Its last offsets are on their way.";
 
     /// <summary>
-    /// Workers report a connector as stopped before its tasks have stored their last offsets, and give them 5 s for that. So offsets must rest for
-    /// this many times <c>switch.quiet.ms</c>, 10 s by default.
+    /// Workers report a connector as stopped before its tasks have stored their last offsets, and give them 5 s for
+    /// that. So offsets must rest for this many times <c>switch.quiet.ms</c>, 10 s by default.
     /// </summary>
     private const int QuietFactor = 5;
 
@@ -30,7 +30,11 @@ internal sealed class ConnectorOffsetCopy
 
     /// <returns>What the connector waits for before it may run here; null for nothing.</returns>
     public async Task<string?> CopyAsync(
-        MirrorContext context, ListedConnector original, JsonService source, JsonService own, CancellationToken cancellation)
+        MirrorContext context,
+        ListedConnector original,
+        JsonService source,
+        JsonService own,
+        CancellationToken cancellation)
     {
         var offsets = await original.ReadOffsetsAsync(source, cancellation);
         _sink = original.IsSink ? (original, offsets) : null;
@@ -45,7 +49,8 @@ internal sealed class ConnectorOffsetCopy
 
         var (wanted, obstacle) = original.IsSink
             ? await ChooseSinkOffsetsAsync(context, original, offsets, cancellation)
-            : await ChooseSourceOffsetsAsync(context, await original.ReadTopicsAsync(source, cancellation), offsets, cancellation);
+            : await ChooseSourceOffsetsAsync(
+                context, await original.ReadTopicsAsync(source, cancellation), offsets, cancellation);
         if (wanted is not null)
         {
             var isFinal = original.IsStopped && AreOffsetsEqual(wanted, offsets);
@@ -67,8 +72,12 @@ internal sealed class ConnectorOffsetCopy
         return unchangedFor < QuietFactor * context.Settings.SwitchQuiet ? LastOffsets : null;
     }
 
-    /// <summary>Moves a sink past the records that have arrived since the last round, as far as the original had written them.</summary>
-    /// <remarks>The end of that round may lie inside an object of the sink, whose records it would store again under a new name.</remarks>
+    /// <summary>
+    /// Moves a sink past the records that have arrived since the last round, as far as the original had written them.
+    /// </summary>
+    /// <remarks>
+    /// The end of that round may lie inside an object of the sink, whose records it would store again under a new name.
+    /// </remarks>
     public async Task AdvanceSinkAsync(MirrorContext context, JsonService own, CancellationToken cancellation)
     {
         if (_sink is not { } sink)
@@ -83,7 +92,10 @@ internal sealed class ConnectorOffsetCopy
         }
     }
 
-    /// <summary>Releases the offsets of a source connector whose records have arrived, and postpones those whose records were compacted.</summary>
+    /// <summary>
+    /// Releases the offsets of a source connector whose records have arrived, and postpones those whose records were
+    /// compacted.
+    /// </summary>
     public async Task ReleaseAsync(MirrorContext context, CancellationToken cancellation)
     {
         var arrived = await Backlog.ReadArrivedAsync(context, _positions.Awaited, cancellation);
@@ -91,26 +103,35 @@ internal sealed class ConnectorOffsetCopy
         _positions.Release(arrived);
     }
 
-    private static bool AreOffsetsEqual(Dictionary<string, string> first, Dictionary<string, string> second) => first.ToHashSet().SetEquals(second);
+    private static bool AreOffsetsEqual(Dictionary<string, string> first, Dictionary<string, string> second) =>
+        first.ToHashSet().SetEquals(second);
 
-    private static bool IsWritableHere(MirrorTopic topic) => topic.State is MirrorState.Switched or MirrorState.Returning;
+    private static bool IsWritableHere(MirrorTopic topic) =>
+        topic.State is MirrorState.Switched or MirrorState.Returning;
 
     private async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> ChooseSourceOffsetsAsync(
-        MirrorContext context, IReadOnlyList<string>? outputTopics, Dictionary<string, string> offsets, CancellationToken cancellation)
+        MirrorContext context,
+        IReadOnlyList<string>? outputTopics,
+        Dictionary<string, string> offsets,
+        CancellationToken cancellation)
     {
-        // A worker forgets a connector's topics when it is deleted, and keeps its offsets. Their records may then be in any topic.
+        // A worker forgets a connector's topics when it is deleted, and keeps its offsets. Their records may then be in
+        // any topic.
         var knownOutputs = outputTopics is [] && offsets.Count > 0 ? null : outputTopics;
         var backlog = await Backlog.ReadAsync(context, knownOutputs, cancellation);
         _positions.Add(offsets, backlog.ToDictionary(missing => missing.Partition, missing => missing.Required));
         await ReleaseAsync(context, cancellation);
-        if (backlog.Where(missing => missing.IsLost && missing.Required != LogEnds.Unknown).Min(missing => missing.Partition.Topic) is { } left)
+        if (backlog.Where(missing => missing.IsLost && missing.Required != LogEnds.Unknown)
+            .Min(missing => missing.Partition.Topic) is { } left)
         {
-            return (_positions.Released, $"The source has records in {left} that came too late for the cutover, so its offsets there are not taken. "
-                + $"To continue from those that were copied last, unset {ListedConnector.MarkSetting}.");
+            return (_positions.Released,
+                $"The source has records in {left} that came too late for the cutover, so its offsets there are not taken. "
+                    + $"To continue from those that were copied last, unset {ListedConnector.MarkSetting}.");
         }
 
         var mirrored = context.Topics.Select(topic => topic.Name).ToHashSet();
-        var following = context.Topics.Where(topic => !IsWritableHere(topic) && outputTopics?.Contains(topic.Name) != false).ToList();
+        var following = context.Topics.Where(
+            topic => !IsWritableHere(topic) && outputTopics?.Contains(topic.Name) != false).ToList();
         var obstacles = new List<string>();
         if (backlog.Find(missing => !mirrored.Contains(missing.Partition.Topic)) is { } unmirrored)
         {
@@ -124,7 +145,8 @@ internal sealed class ConnectorOffsetCopy
 
         if (_positions.IsPending)
         {
-            obstacles.Add($"Its newest offsets are pending until its records have arrived: {Backlog.Describe(_positions.Newest)}.");
+            obstacles.Add(
+                $"Its newest offsets are pending until its records have arrived: {Backlog.Describe(_positions.Newest)}.");
         }
 
         var obstacle = obstacles.Count > 0 ? string.Join(' ', obstacles) : null;
@@ -132,18 +154,25 @@ internal sealed class ConnectorOffsetCopy
     }
 
     private static async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> ChooseSinkOffsetsAsync(
-        MirrorContext context, ListedConnector original, Dictionary<string, string> offsets, CancellationToken cancellation)
+        MirrorContext context,
+        ListedConnector original,
+        Dictionary<string, string> offsets,
+        CancellationToken cancellation)
     {
         var topics = context.Topics.ToDictionary(topic => topic.Name);
         var configuredTopics = original.Settings.GetValueOrDefault("topics")
             ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var positions = offsets.Select(offset =>
-            (offset.Key, Partition: ParsePartition(offset.Key), Offset: (long)JsonNode.Parse(offset.Value)!["kafka_offset"]!))
+            (offset.Key, Partition: ParsePartition(offset.Key),
+                Offset: (long)JsonNode.Parse(offset.Value)!["kafka_offset"]!))
             .ToList();
-        var inputTopics = configuredTopics is { Length: > 0 } ? configuredTopics : positions.Select(entry => entry.Partition.Topic);
+        var inputTopics = configuredTopics is { Length: > 0 }
+            ? configuredTopics
+            : positions.Select(entry => entry.Partition.Topic);
         var missingTopic = inputTopics.FirstOrDefault(name => !topics.ContainsKey(name));
         positions.RemoveAll(entry => !topics.ContainsKey(entry.Partition.Topic));
-        var ends = await PartitionOffsets.FindAsync(context.Own, positions.ConvertAll(entry => entry.Partition), OffsetSpec.Latest, cancellation);
+        var ends = await PartitionOffsets.FindAsync(
+            context.Own, positions.ConvertAll(entry => entry.Partition), OffsetSpec.Latest, cancellation);
         if (positions.Exists(entry => !ends.ContainsKey(entry.Partition)))
         {
             return (null, "Not all partitions that it reads have a leader here.");
@@ -154,7 +183,9 @@ internal sealed class ConnectorOffsetCopy
         foreach (var (key, partition, offset) in positions)
         {
             // What the source got after a cutover is not what this cluster has at these offsets.
-            var common = Math.Min(offset, context.CommonEnds(topics[partition.Topic])?.ElementAtOrDefault(partition.Partition) ?? long.MaxValue);
+            var common = Math.Min(
+                offset,
+                context.CommonEnds(topics[partition.Topic])?.ElementAtOrDefault(partition.Partition) ?? long.MaxValue);
             isBehind |= common > ends[partition];
             wanted[key] = new JsonObject { ["kafka_offset"] = Math.Min(common, ends[partition]) }.ToJsonString();
         }
@@ -173,17 +204,28 @@ internal sealed class ConnectorOffsetCopy
         }
     }
 
-    private static async Task WriteOffsetsAsync(ListedConnector original, JsonService own, Dictionary<string, string> wanted, CancellationToken cancellation)
+    private static async Task WriteOffsetsAsync(
+        ListedConnector original, JsonService own, Dictionary<string, string> wanted, CancellationToken cancellation)
     {
         var current = await original.ReadOffsetsAsync(own, cancellation);
         JsonArray changes =
         [
-            .. wanted.Keys.Union(current.Keys).Where(key => wanted.GetValueOrDefault(key) != current.GetValueOrDefault(key)).Select(key =>
-                new JsonObject { ["partition"] = JsonNode.Parse(key), ["offset"] = JsonNode.Parse(wanted.GetValueOrDefault(key, "null")) }),
+            .. wanted.Keys.Union(current.Keys)
+                .Where(key => wanted.GetValueOrDefault(key) != current.GetValueOrDefault(key))
+                .Select(key =>
+                    new JsonObject
+                    {
+                        ["partition"] = JsonNode.Parse(key),
+                        ["offset"] = JsonNode.Parse(wanted.GetValueOrDefault(key, "null")),
+                    }),
         ];
         if (changes.Count > 0)
         {
-            await own.SendAsync(HttpMethod.Patch, $"{original.Path}/offsets?mirror=true", new JsonObject { ["offsets"] = changes }, cancellation);
+            await own.SendAsync(
+                HttpMethod.Patch,
+                $"{original.Path}/offsets?mirror=true",
+                new JsonObject { ["offsets"] = changes },
+                cancellation);
         }
     }
 }

@@ -4,7 +4,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Services;
 
-/// <summary>Copies <see cref="TopicForks"/> ahead of the records, in both directions, so that sinks see the same offsets in both clusters.</summary>
+/// <summary>
+/// Copies <see cref="TopicForks"/> ahead of the records, in both directions, so that sinks see the same offsets in both
+/// clusters.
+/// </summary>
 internal static class ForkCopy
 {
     /// <summary>The settings that a new topic needs for the forks of its source.</summary>
@@ -12,7 +15,8 @@ internal static class ForkCopy
         forks.All.IsEmpty ? [] : [KeyValuePair.Create(TopicForks.Setting, forks.ToString())];
 
     /// <summary>Adds the new forks of the source. None is removed: sinks here may have stored its offsets.</summary>
-    public static async Task<List<MirrorNote>> FollowAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    public static async Task<List<MirrorNote>> FollowAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var source = await context.Source.Admin.DescribeForksAsync(topics.Select(topic => topic.Name), cancellation);
         var own = await context.Own.Admin.DescribeForksAsync(source.Succeeded, cancellation);
@@ -33,7 +37,9 @@ internal static class ForkCopy
         return notes;
     }
 
-    /// <summary>Comes before records flow back. A source that denies or does not know the setting still gets the records.</summary>
+    /// <summary>
+    /// Comes before records flow back. A source that denies or does not know the setting still gets the records.
+    /// </summary>
     public static async Task ReturnAsync(MirrorContext context, string topic, CancellationToken cancellation)
     {
         var own = (await context.Own.Admin.DescribeForksAsync([topic], cancellation))[topic];
@@ -54,15 +60,18 @@ internal static class ForkCopy
         }
     }
 
-    private static bool IsMissingForks(TopicForks forks, TopicForks other) => forks.Union(other).ToString() != forks.ToString();
+    private static bool IsMissingForks(TopicForks forks, TopicForks other) =>
+        forks.Union(other).ToString() != forks.ToString();
 
-    private static Task AddForksAsync(AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation)
+    private static Task AddForksAsync(
+        AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation)
     {
         if (!IsMissingForks(forks, added))
         {
             return Task.CompletedTask;
         }
 
-        return admin.AlterConfigAsync(ConfigResource.Topic(topic), TopicForks.Setting, forks.Union(added).ToString(), cancellation);
+        return admin.AlterConfigAsync(
+            ConfigResource.Topic(topic), TopicForks.Setting, forks.Union(added).ToString(), cancellation);
     }
 }

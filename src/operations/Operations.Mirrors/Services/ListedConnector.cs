@@ -8,21 +8,31 @@ namespace Milena.Operations.Mirrors.Services;
 /// <summary>A connector as a worker lists it.</summary>
 /// <param name="Settings">Without the mark of a mirror.</param>
 /// <param name="Mark">The mark of a mirror; null if it has none.</param>
-/// <param name="IsStopped">Whether neither it nor any of its tasks runs. A paused connector is not stopped: it has not stored its offsets.</param>
-internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictionary<string, string?> Settings, string? Mark, bool IsStopped)
+/// <param name="IsStopped">
+/// Whether neither it nor any of its tasks runs. A paused connector is not stopped: it has not stored its offsets.
+/// </param>
+internal sealed record ListedConnector(
+    string Name, bool IsSink, IReadOnlyDictionary<string, string?> Settings, string? Mark, bool IsStopped)
 {
-    /// <summary>The setting with which a mirror marks its copies. Workers know it, and hide it as they do passwords: it is a hash of them.</summary>
+    /// <summary>
+    /// The setting with which a mirror marks its copies. Workers know it, and hide it as they do passwords: it is a
+    /// hash of them.
+    /// </summary>
     public const string MarkSetting = "milena.mirror.token";
 
     public string Path => $"connectors/{Uri.EscapeDataString(Name)}";
 
     /// <summary>Tells whether settings have changed, without keeping them.</summary>
-    public string Hash => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToJson(null).ToJsonString())));
+    public string Hash =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToJson(null).ToJsonString())));
 
-    public static async Task<Dictionary<string, ListedConnector>> ListAsync(JsonService worker, CancellationToken cancellation)
+    public static async Task<Dictionary<string, ListedConnector>> ListAsync(
+        JsonService worker, CancellationToken cancellation)
     {
         var all = await worker.GetAsync("connectors?expand=status&expand=info", cancellation) as JsonObject
-            ?? throw new ServiceException(0, "The worker does not list its connectors with their settings. Kafka Connect 3.5 or later is needed.");
+            ?? throw new ServiceException(
+                0,
+                "The worker does not list its connectors with their settings. Kafka Connect 3.5 or later is needed.");
         return all
             .Where(pair => pair.Value?["info"]?["config"] is JsonObject)
             .ToDictionary(pair => pair.Key, pair => ParseConnector(pair.Key, pair.Value!));
@@ -76,10 +86,12 @@ internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictio
     {
         var info = listing["info"]!;
         var status = listing["status"];
-        var settings = info["config"]!.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
+        var settings = info["config"]!.AsObject()
+            .ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
         settings.Remove(MarkSetting, out var mark);
         settings["name"] = name;
-        var isStopped = (string?)status?["connector"]?["state"] == "STOPPED" && status["tasks"] is null or JsonArray { Count: 0 };
+        var isStopped = (string?)status?["connector"]?["state"] == "STOPPED"
+            && status["tasks"] is null or JsonArray { Count: 0 };
         var isSink = (string?)info["type"] == "sink";
         return new ListedConnector(name, isSink, settings, mark, isStopped);
     }

@@ -2,10 +2,13 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Operations.Mirrors.Services;
 
-/// <summary>Keeps the copy of a connector for PostgreSQL from skipping to its replication slot after a failover. No I/O.</summary>
+/// <summary>
+/// Keeps the copy of a connector for PostgreSQL from skipping to its replication slot after a failover. No I/O.
+/// </summary>
 /// <remarks>
-/// The original confirms changes to the slot once the source has them, so the slot may be beyond records that never arrived. The connector
-/// accepts a slot that is ahead of an offset of Debezium. With <c>leads_slot</c>, it fails or reads all rows again.
+/// The original confirms changes to the slot once the source has them, so the slot may be beyond records that never
+/// arrived. The connector accepts a slot that is ahead of an offset of Debezium. With <c>leads_slot</c>, it fails or
+/// reads all rows again.
 /// </remarks>
 internal static class SlotOffsets
 {

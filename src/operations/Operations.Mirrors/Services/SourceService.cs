@@ -6,36 +6,51 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Services;
 
-/// <summary>Connects to an HTTP service that the settings of a mirror name. Nothing of this node's identity is used there.</summary>
+/// <summary>
+/// Connects to an HTTP service that the settings of a mirror name. Nothing of this node's identity is used there.
+/// </summary>
 public static class SourceService
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
     /// <param name="url">A user and a password in it become a basic login.</param>
-    /// <returns>A client whose base address has no login. For TLS it has the mirror's trust store and key store, if there are any.</returns>
+    /// <returns>
+    /// A client whose base address has no login. For TLS it has the mirror's trust store and key store, if there are
+    /// any.
+    /// </returns>
     public static HttpClient Open(MirrorSettings settings, string url)
     {
         var address = new Uri(url);
-        var withoutLogin = address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+        var withoutLogin = address.GetComponents(
+            UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
         var http = HttpClientFactory.CreateClient(
             new Handler(settings),
-            new HttpClientOptions { BaseAddress = new Uri(withoutLogin.TrimEnd('/') + "/"), Timeout = ResponseTimeout });
+            new HttpClientOptions
+            {
+                BaseAddress = new Uri(withoutLogin.TrimEnd('/') + "/"),
+                Timeout = ResponseTimeout,
+            });
         if (address.UserInfo.Length > 0)
         {
             http.DefaultRequestHeaders.Authorization =
-                new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(address.UserInfo))));
+                new AuthenticationHeaderValue(
+                    "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(Uri.UnescapeDataString(address.UserInfo))));
         }
 
         return http;
     }
 
-    /// <summary>Reads the certificates with the first request, so that a file that is missing on this node fails requests alone.</summary>
+    /// <summary>
+    /// Reads the certificates with the first request, so that a file that is missing on this node fails requests alone.
+    /// </summary>
     private sealed class Handler(MirrorSettings settings) : HttpMessageHandler
     {
-        private readonly Lazy<HttpMessageInvoker> _inner = new(() => CreateInvoker(settings), LazyThreadSafetyMode.PublicationOnly);
+        private readonly Lazy<HttpMessageInvoker> _inner =
+            new(() => CreateInvoker(settings), LazyThreadSafetyMode.PublicationOnly);
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken) =>
             _inner.Value.SendAsync(request, cancellationToken);
 
         protected override void Dispose(bool disposing)
@@ -52,14 +67,18 @@ public static class SourceService
         {
             try
             {
-                var certificates = settings.Security.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System).Current : null;
+                var certificates = settings.Security.Tls is { } tls
+                    ? new CertificateStores(tls, TimeProvider.System).Current
+                    : null;
                 var handler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
                 {
                     Decompression = DecompressionMethods.GZip,
                     ConnectTimeout = ConnectTimeout,
                     Tls = new()
                     {
-                        CertificateChainPolicy = certificates?.Trusted is { } trusted ? PeerCertificate.PolicyFor(trusted) : null,
+                        CertificateChainPolicy = certificates?.Trusted is { } trusted
+                            ? PeerCertificate.PolicyFor(trusted)
+                            : null,
                         ClientCertificateContext = certificates?.Identity,
                     },
                 });

@@ -7,18 +7,26 @@ using Milena.Wire;
 
 namespace Milena.Operations.Modules.Consoles;
 
-/// <summary>Connects the console to other clusters. Nothing of this node's identity is used there: no certificate, password or token.</summary>
+/// <summary>
+/// Connects the console to other clusters. Nothing of this node's identity is used there: no certificate, password or
+/// token.
+/// </summary>
 internal static class ConsoleClusters
 {
-    /// <param name="connect">Makes a client from a transport, the brokers' addresses, and whether it is read-only.</param>
+    /// <param name="connect">
+    /// Makes a client from a transport, the brokers' addresses, and whether it is read-only.
+    /// </param>
     /// <exception cref="StartupException">The trust store cannot be read.</exception>
-    public static OtherCluster Of(ClusterFile file, ConsoleSettings settings, Func<ITransport, string, bool, MilenaClient> connect)
+    public static OtherCluster Of(
+        ClusterFile file, ConsoleSettings settings, Func<ITransport, string, bool, MilenaClient> connect)
     {
         var trusted = LoadTrustedCertificates(file);
         var isReadOnly = settings.IsReadOnly || file.IsReadOnly;
         return new OtherCluster(file.Name, file.Security.Sasl is not null, login =>
         {
-            var sasl = login is null ? null : file.Security.Sasl! with { User = login.UserName, Password = login.Password };
+            var sasl = login is null
+                ? null
+                : file.Security.Sasl! with { User = login.UserName, Password = login.Password };
             var client = connect(new TcpTransport(file.Security with { Sasl = sasl }), file.Brokers, isReadOnly);
             var credentials = login is null ? null : $"{login.UserName}:{login.Password}";
             return new ClusterClients(client, file.Registry, file.Connect, file.Sql)
@@ -37,11 +45,14 @@ internal static class ConsoleClusters
     {
         try
         {
-            return file.Security.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System).Current.Trusted : null;
+            return file.Security.Tls is { } tls
+                ? new CertificateStores(tls, TimeProvider.System).Current.Trusted
+                : null;
         }
         catch (FormatException e)
         {
-            throw new StartupException($"The cluster '{file.Name}' in {ConsoleSettings.ClustersKey} cannot be used: {e.Message}");
+            throw new StartupException(
+                $"The cluster '{file.Name}' in {ConsoleSettings.ClustersKey} cannot be used: {e.Message}");
         }
     }
 }

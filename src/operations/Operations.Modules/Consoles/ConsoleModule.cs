@@ -7,13 +7,19 @@ namespace Milena.Operations.Modules.Consoles;
 public sealed class ConsoleModule : NodeModule
 {
     public static ServicePort Port { get; } =
-        new("console", "console", 9021, "the console is served to browsers") { IsForBrowsers = true, Rights = PortRights.User };
+        new("console", "console", 9021, "the console is served to browsers")
+        {
+            IsForBrowsers = true,
+            Rights = PortRights.User,
+        };
 
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
-    public override IReadOnlyList<string> Keys => [ConsoleSettings.ReadOnlyKey, ConsoleSettings.ClustersKey, .. MaskSettings.Keys, .. SsoKeys.All];
+    public override IReadOnlyList<string> Keys =>
+        [ConsoleSettings.ReadOnlyKey, ConsoleSettings.ClustersKey, .. MaskSettings.Keys, .. SsoKeys.All];
 
     public override object ReadSettings(GivenSettings given) => ConsoleSettings.Read(given.Own, given.Warnings);
 
-    public override void AddTo(NodeContext node) => node.Add(new ConsoleService(node, node.Configuration.SettingsOf<ConsoleSettings>()));
+    public override void AddTo(NodeContext node) =>
+        node.Add(new ConsoleService(node, node.Configuration.SettingsOf<ConsoleSettings>()));
 }

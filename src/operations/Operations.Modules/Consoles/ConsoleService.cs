@@ -14,7 +14,8 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Consoles;
 
 /// <summary>Serves the console to browsers.</summary>
-internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings) : OnDemandService(node, ConsoleModule.Port)
+internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
+    : OnDemandService(node, ConsoleModule.Port)
 {
     private MilenaClient? _client;
     private ConsoleServer? _server;
@@ -25,7 +26,9 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
 
     public override IEnumerable<string> Routes => _server?.Routes ?? [];
 
-    /// <summary>Loading checks the trust stores of other clusters, and logs the redirect URI that single sign-on needs.</summary>
+    /// <summary>
+    /// Loading checks the trust stores of other clusters, and logs the redirect URI that single sign-on needs.
+    /// </summary>
     protected override bool LoadsAtStart => settings.Clusters.Count > 0 || settings.Sso is not null;
 
     protected override async Task StartServerAsync(IPEndPoint listen)
@@ -35,7 +38,11 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         if (settings.Sso is not null)
         {
             sso = new SsoOptions(
-                settings.Sso, Node.Http.TokenRules!, Node.Http.CallerOf, (host, reason) => Node.Http.ReportFailedLogin(host, "OIDC", reason), Node.Time);
+                settings.Sso,
+                Node.Http.TokenRules!,
+                Node.Http.CallerOf,
+                (host, reason) => Node.Http.ReportFailedLogin(host, "OIDC", reason),
+                Node.Time);
         }
 
         _server = await ConsoleServer.BindAsync(listen, Node.Logs, Node.Http.Security, others, sso);
@@ -87,7 +94,8 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
     }
 
     /// <summary>A service of this node comes before the one that its client settings name.</summary>
-    private Uri? FindServiceAddress(ServicePort port, string remoteKey) => Node.EndpointOf(port.Key)?.Address ?? Node.Configuration.Remote?.UrlOf(remoteKey);
+    private Uri? FindServiceAddress(ServicePort port, string remoteKey) =>
+        Node.EndpointOf(port.Key)?.Address ?? Node.Configuration.Remote?.UrlOf(remoteKey);
 
     private HttpMessageHandler? CreateHandler(Requester requester)
     {
@@ -98,7 +106,8 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         }
 
         var addresses = Node.All<IServiceEndpoint>().Select(endpoint => endpoint.Address).OfType<Uri>().ToList();
-        return new RoutingHandler(addresses, own ?? new BasicLoginHandler(login: null, trusted: null), remote.CreateHandler());
+        return new RoutingHandler(
+            addresses, own ?? new BasicLoginHandler(login: null, trusted: null), remote.CreateHandler());
     }
 
     private MilenaClient Connect(ITransport transport, string brokers, bool isReadOnly) => MilenaClient.Connect(
@@ -111,12 +120,14 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         });
 
     /// <summary>Keeps this node's tokens away from other nodes, and the login for those away from this one.</summary>
-    private sealed class RoutingHandler(IReadOnlyList<Uri> ownAddresses, HttpMessageHandler own, HttpMessageHandler others) : HttpMessageHandler
+    private sealed class RoutingHandler(
+        IReadOnlyList<Uri> ownAddresses, HttpMessageHandler own, HttpMessageHandler others) : HttpMessageHandler
     {
         private readonly HttpMessageInvoker _own = new(own);
         private readonly HttpMessageInvoker _others = new(others);
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var isForThisNode = ownAddresses.Any(address => address.IsBaseOf(request.RequestUri!));
             var invoker = isForThisNode ? _own : _others;

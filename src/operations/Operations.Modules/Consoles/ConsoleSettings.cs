@@ -23,8 +23,11 @@ public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile>
     /// <exception cref="StartupException">A value is invalid, or the file of a cluster cannot be used.</exception>
     internal static ConsoleSettings Read(Dictionary<string, string> own, List<string> warnings)
     {
-        var clusters = SettingValues.Paths(own.GetValueOrDefault(ClustersKey) ?? "").Select(path => ClusterFile.Read(path, warnings)).ToList();
-        var duplicate = clusters.GroupBy(cluster => cluster.Name, StringComparer.OrdinalIgnoreCase).FirstOrDefault(group => group.Count() > 1);
+        var clusters = SettingValues.Paths(own.GetValueOrDefault(ClustersKey) ?? "")
+            .Select(path => ClusterFile.Read(path, warnings))
+            .ToList();
+        var duplicate = clusters.GroupBy(cluster => cluster.Name, StringComparer.OrdinalIgnoreCase)
+            .FirstOrDefault(group => group.Count() > 1);
         if (duplicate is not null)
         {
             throw new StartupException($"{ClustersKey} has two files with the name '{duplicate.Key}'.");
@@ -38,13 +41,23 @@ public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile>
     }
 }
 
-/// <summary>Another cluster for the console, from the properties of a Kafka client. The file's name is the cluster's.</summary>
-/// <param name="Security">With SASL it has only the mechanism: each user of the console gives its own name and password.</param>
-public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Security, Uri? Registry, Uri? Connect, Uri? Sql, bool IsReadOnly)
+/// <summary>
+/// Another cluster for the console, from the properties of a Kafka client. The file's name is the cluster's.
+/// </summary>
+/// <param name="Security">
+/// With SASL it has only the mechanism: each user of the console gives its own name and password.
+/// </param>
+public sealed record ClusterFile(
+    string Name, string Brokers, SecurityOptions Security, Uri? Registry, Uri? Connect, Uri? Sql, bool IsReadOnly)
 {
-    /// <summary>The beginnings of settings that hold a login, whose rights all users of the console would share.</summary>
+    /// <summary>
+    /// The beginnings of settings that hold a login, whose rights all users of the console would share.
+    /// </summary>
     private static readonly string[] CredentialPrefixes =
-        ["sasl.jaas.config", "sasl.username", "sasl.password", "ssl.keystore.", "basic.auth.", "schema.registry.basic.auth.", "bearer.auth."];
+        [
+            "sasl.jaas.config", "sasl.username", "sasl.password", "ssl.keystore.", "basic.auth.",
+            "schema.registry.basic.auth.", "bearer.auth.",
+        ];
 
     private static readonly KnownKeys Known = new([.. ClientKeys.All, "connect.url", "ksql.url", "read.only"]);
 
@@ -53,7 +66,8 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
         try
         {
             var settings = new Dictionary<string, string>();
-            foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(path), null, out _)))
+            foreach (var (key, value) in JavaProperties.Parse(
+                TextFile.DecodeUnicode(File.ReadAllBytes(path), null, out _)))
             {
                 if (CredentialPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)))
                 {
@@ -67,7 +81,8 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
             warnings.AddRange(Known.Check(settings.Keys).Select(warning => $"{path}: {warning}"));
             return FromSettings(Path.GetFileNameWithoutExtension(path), settings);
         }
-        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or StartupException)
+        catch (Exception e)
+            when (e is FormatException or IOException or UnauthorizedAccessException or StartupException)
         {
             throw new StartupException($"{path} in {ConsoleSettings.ClustersKey} cannot be used: {e.Message}");
         }
@@ -80,13 +95,17 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
             throw new FormatException("Its name may have only letters, digits, dots, dashes and underscores.");
         }
 
-        if ((settings.GetValueOrDefault("sasl.mechanism") ?? settings.GetValueOrDefault("sasl.mechanisms")) == "OAUTHBEARER")
+        if ((settings.GetValueOrDefault("sasl.mechanism") ?? settings.GetValueOrDefault("sasl.mechanisms"))
+            == "OAUTHBEARER")
         {
-            throw new FormatException("The console asks users for a password, so sasl.mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
+            throw new FormatException(
+                "The console asks users for a password, so sasl.mechanism is PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.");
         }
 
         var brokers = settings.GetValueOrDefault("bootstrap.servers") ?? "";
-        var addresses = SettingDefinition.SplitList(brokers).Select(broker => HostPort.Parse(broker, "bootstrap.servers")).ToList();
+        var addresses = SettingDefinition.SplitList(brokers)
+            .Select(broker => HostPort.Parse(broker, "bootstrap.servers"))
+            .ToList();
         if (addresses.Count == 0)
         {
             throw new FormatException("It has no bootstrap.servers.");
@@ -95,7 +114,9 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
         // Reading SASL's settings needs the name of a user.
         var security = SecurityOptions.From(key => key == "sasl.username" ? name : settings.GetValueOrDefault(key));
         var isReadOnly = settings.Flag("read.only", false);
-        return new ClusterFile(name, brokers, security, ReadUrl("schema.registry.url"), ReadUrl("connect.url"), ReadUrl("ksql.url"), isReadOnly);
+        return new ClusterFile(
+            name, brokers, security, ReadUrl("schema.registry.url"), ReadUrl("connect.url"), ReadUrl("ksql.url"),
+            isReadOnly);
 
         Uri? ReadUrl(string key)
         {
@@ -104,7 +125,8 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
                 return null;
             }
 
-            if (!Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "" })
+            if (!Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url)
+                || url is not { Scheme: "http" or "https", UserInfo: "" })
             {
                 throw new FormatException($"{key} must be one URL with http or https and without a user.");
             }

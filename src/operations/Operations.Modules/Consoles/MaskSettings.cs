@@ -34,6 +34,9 @@ public sealed record MaskSettings(MaskRules Rules, IReadOnlySet<Principal> Excep
         }
 
         List<string> ReadList(string key) =>
-            [.. own.GetValueOrDefault(key, "").Split([',', ';'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
+            [
+                .. own.GetValueOrDefault(key, "")
+                    .Split([',', ';'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
+            ];
     }
 }

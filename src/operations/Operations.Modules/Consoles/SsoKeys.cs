@@ -31,21 +31,31 @@ internal static class SsoKeys
         if (!Uri.TryCreate(ReadRequired(Url), UriKind.Absolute, out var url)
             || url is not { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "", Fragment: "" })
         {
-            throw new StartupException($"{Url} takes the console's address in browsers, without a path, such as https://milena.example.com.");
+            throw new StartupException(
+                $"{Url} takes the console's address in browsers, without a path, such as https://milena.example.com.");
         }
 
         if (HttpSettings.Read(own).Authentication is [])
         {
-            throw new StartupException($"Single sign-on needs {NodeKeys.HttpAuthentication}, or the other HTTP services would stay open.");
+            throw new StartupException(
+                $"Single sign-on needs {NodeKeys.HttpAuthentication}, or the other HTTP services would stay open.");
         }
 
-        var scopes = ReadOptional(Scopes) is { } list ? string.Join(' ', list.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)) : null;
+        var scopes = ReadOptional(Scopes) is { } list
+            ? string.Join(' ', list.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries))
+            : null;
         var renewal = TimeSpan.FromMilliseconds(own.Number(RenewMs, 300_000, min: 100, max: 86_400_000));
-        var maxSession = TimeSpan.FromMilliseconds(own.Number(MaxSessionMs, SsoSettings.DefaultMaxSessionMs, min: 60_000, max: int.MaxValue));
-        return new SsoSettings(url, ReadRequired(Issuer), ReadRequired(ClientId), ReadOptional(ClientSecret), scopes, renewal) { MaxSession = maxSession };
+        var maxSession = TimeSpan.FromMilliseconds(
+            own.Number(MaxSessionMs, SsoSettings.DefaultMaxSessionMs, min: 60_000, max: int.MaxValue));
+        return new SsoSettings(
+            url, ReadRequired(Issuer), ReadRequired(ClientId), ReadOptional(ClientSecret), scopes, renewal)
+        {
+            MaxSession = maxSession,
+        };
 
         string? ReadOptional(string key) => own.GetValueOrDefault(key)?.Trim() is { Length: > 0 } value ? value : null;
 
-        string ReadRequired(string key) => ReadOptional(key) ?? throw new StartupException($"Single sign-on needs {key}.");
+        string ReadRequired(string key) =>
+            ReadOptional(key) ?? throw new StartupException($"Single sign-on needs {key}.");
     }
 }

@@ -30,8 +30,12 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
     {
         var commandLine = CommandLine.Parse(modules, arguments);
         // Log only warnings in a demo. The user's settings come later in the list, so they override this.
-        commandLine = commandLine with { Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. commandLine.Settings] };
-        var hasDataFolder = commandLine.Settings.Any(setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir");
+        commandLine = commandLine with
+        {
+            Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. commandLine.Settings],
+        };
+        var hasDataFolder = commandLine.Settings.Any(
+            setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir");
         var temporaryFolder = hasDataFolder ? null : Directory.CreateTempSubdirectory("milena-demo-");
         try
         {
@@ -43,9 +47,14 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
 
             var configuration = NodeConfiguration.Load(commandLine);
             RequireServices(configuration);
-            return await NodeRun.RunAsync(configuration, terminal, (served, cancellation) => StartSampleDataAsync(served, terminal, cancellation));
+            return await NodeRun.RunAsync(
+                configuration,
+                terminal,
+                (served, cancellation) => StartSampleDataAsync(served, terminal, cancellation));
         }
-        catch (Exception e) when (e is HttpRequestException or SqlClientException or ClientException or TimeoutException or DemoException)
+        catch (Exception e)
+            when (e is HttpRequestException or SqlClientException or ClientException or TimeoutException
+                or DemoException)
         {
             await terminal.Errors.WriteLineAsync($"milena: the demo has failed: {e.Message}");
             return ExitCodes.Failure;
@@ -56,13 +65,15 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
     }
 
-    private static async Task<IAsyncDisposable?> StartSampleDataAsync(NodeRun.Served served, Terminal terminal, CancellationToken cancellation)
+    private static async Task<IAsyncDisposable?> StartSampleDataAsync(
+        NodeRun.Served served, Terminal terminal, CancellationToken cancellation)
     {
         var node = served.Node;
         if (served.IsFirst)
         {
             var console = node.AddressOf(ConsoleModule.Port);
-            await terminal.Output.WriteLineAsync($"Milena's console: {console}{Environment.NewLine}Sample data is on its way.");
+            await terminal.Output.WriteLineAsync(
+                $"Milena's console: {console}{Environment.NewLine}Sample data is on its way.");
         }
 
         var (listener, port) = node.Bound[0];
@@ -87,7 +98,8 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
         ServicePort[] ports = [RegistryModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port];
         if (configuration.Remote is not null || ports.Any(port => configuration.AddressOf(port) is null))
         {
-            throw new StartupException("The demo shows a broker, the schema registry, connectors, SQL and the console: none of them can be off.");
+            throw new StartupException(
+                "The demo shows a broker, the schema registry, connectors, SQL and the console: none of them can be off.");
         }
 
         if (configuration.Http.Authentication.Count > 0 || configuration.Http.HasTls)

@@ -60,7 +60,11 @@ internal static class DemoData
     ];
 
     private static Dictionary<string, string> CreateSourceConfig(
-        string topic, string key, int pauseMs, string converter, params ReadOnlySpan<(string Name, string Value)> others)
+        string topic,
+        string key,
+        int pauseMs,
+        string converter,
+        params ReadOnlySpan<(string Name, string Value)> others)
     {
         var config = new Dictionary<string, string>
         {

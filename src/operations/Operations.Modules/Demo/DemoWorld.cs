@@ -16,7 +16,8 @@ internal sealed record DemoLocations(string Kafka, Uri Registry, Uri Connect, Ur
 internal sealed class DemoException(string message) : Exception(message);
 
 /// <summary>
-/// The demo's sample data, set up as users would do it: through the client and the HTTP APIs. It can be opened again on the same folder.
+/// The demo's sample data, set up as users would do it: through the client and the HTTP APIs. It can be opened again on
+/// the same folder.
 /// </summary>
 internal sealed class DemoWorld : IAsyncDisposable
 {
@@ -27,7 +28,9 @@ internal sealed class DemoWorld : IAsyncDisposable
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>The billing time per order. It is longer than the shop needs to produce one, so the lag grows.</summary>
+    /// <summary>
+    /// The billing time per order. It is longer than the shop needs to produce one, so the lag grows.
+    /// </summary>
     private static readonly TimeSpan PerOrder = TimeSpan.FromMilliseconds(120);
 
     private readonly DemoLocations _locations;
@@ -82,7 +85,8 @@ internal sealed class DemoWorld : IAsyncDisposable
 
         foreach (var (name, config) in DemoData.Sources)
         {
-            using var response = await http.PutAsJsonAsync(new Uri(_locations.Connect, $"connectors/{name}/config"), config, cancellation);
+            using var response = await http.PutAsJsonAsync(
+                new Uri(_locations.Connect, $"connectors/{name}/config"), config, cancellation);
             if (!response.IsSuccessStatusCode)
             {
                 throw new DemoException($"{name}: {await response.Content.ReadAsStringAsync(cancellation)}");
@@ -138,7 +142,8 @@ internal sealed class DemoWorld : IAsyncDisposable
             await Task.Delay(PollInterval, cancellation);
         }
 
-        throw new DemoException($"No connector has registered {subject}. See {new Uri(_locations.Connect, "connectors?expand=status")}");
+        throw new DemoException(
+            $"No connector has registered {subject}. See {new Uri(_locations.Connect, "connectors?expand=status")}");
     }
 
     /// <summary>A service that is slower than its shop, so that its lag grows.</summary>

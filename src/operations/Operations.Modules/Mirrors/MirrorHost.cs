@@ -8,7 +8,9 @@ using Milena.Protocol;
 
 namespace Milena.Operations.Modules.Mirrors;
 
-/// <summary>Shows this node's metadata about mirrors to their supervisors, and takes the supervisors' changes to the controller.</summary>
+/// <summary>
+/// Shows this node's metadata about mirrors to their supervisors, and takes the supervisors' changes to the controller.
+/// </summary>
 internal sealed class MirrorHost(MetadataStore metadata, ControllerClient controller) : IMirrorHost
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -22,7 +24,8 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
     public Task Changed => Volatile.Read(ref _changed).Task;
 
     /// <summary>Call it after each change of the image's mirrors.</summary>
-    public void TrackChange() => Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    public void TrackChange() =>
+        Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
     public StoredMirror? Find(string name)
     {
@@ -52,7 +55,8 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
         }
         catch (Exception e) when (ControllerClient.IsNoResponse(e))
         {
-            throw new ClientException(ErrorCode.NotController, $"This cluster's controller does not respond: {e.Message}", e);
+            throw new ClientException(
+                ErrorCode.NotController, $"This cluster's controller does not respond: {e.Message}", e);
         }
 
         if (response.ErrorCode != ErrorCode.None)
@@ -64,8 +68,11 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
     private static StoredMirror ToStoredMirror(MetadataImage image, MirrorImage mirror)
     {
         var topics = image.Mirrors.TopicsOf(mirror.Name).Select(topic => new MirrorTopic(
-            topic.Name, topic.Id, topic.SourceTopicId, image.FindTopic(topic.Id)?.Partitions.Length ?? 0, topic.State, topic.Epoch, topic.Since,
+            topic.Name, topic.Id, topic.SourceTopicId, image.FindTopic(topic.Id)?.Partitions.Length ?? 0, topic.State,
+            topic.Epoch, topic.Since,
             topic.IsForced, topic.IsPaused, topic.Note, topic.SwitchOffsets, topic.Marks, []));
-        return new StoredMirror(mirror.Name, mirror.Settings, mirror.SourceClusterId, mirror.IsPaused, [.. topics], mirror.Deleted, mirror.Marks);
+        return new StoredMirror(
+            mirror.Name, mirror.Settings, mirror.SourceClusterId, mirror.IsPaused, [.. topics], mirror.Deleted,
+            mirror.Marks);
     }
 }

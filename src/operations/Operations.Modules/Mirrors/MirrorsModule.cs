@@ -9,7 +9,9 @@ using Milena.Sql.Modules;
 
 namespace Milena.Operations.Modules.Mirrors;
 
-/// <summary>All that a mirror copies besides records, on nodes with the broker role. It needs <see cref="SchemasModule"/>.</summary>
+/// <summary>
+/// All that a mirror copies besides records, on nodes with the broker role. It needs <see cref="SchemasModule"/>.
+/// </summary>
 public sealed class MirrorsModule : NodeModule
 {
     public override void AddTo(NodeContext node)
@@ -29,10 +31,13 @@ public sealed class MirrorsModule : NodeModule
         new SchemaCopier((SourceRegistries)node.Get<Lazy<IRegistryMirrors>>().Value),
         new ConnectorCopier(() => OpenWorker(node)),
         new StatementCopier(
-            node.Configuration.FindSettings<SqlSettings>()?.Values ?? new Dictionary<string, string>(), node.Get<SchemasService>().Open),
+            node.Configuration.FindSettings<SqlSettings>()?.Values ?? new Dictionary<string, string>(),
+            node.Get<SchemasService>().Open),
     ];
 
-    /// <returns>A client of this node's Connect worker, with the rights of mirrors. Null while there is no worker.</returns>
+    /// <returns>
+    /// A client of this node's Connect worker, with the rights of mirrors. Null while there is no worker.
+    /// </returns>
     private static HttpClient? OpenWorker(NodeContext node)
     {
         if (node.EndpointOf(ConnectModule.Port.Key)?.Address is not { } address)

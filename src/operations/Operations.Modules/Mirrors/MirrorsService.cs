@@ -16,8 +16,12 @@ using Milena.Wire;
 
 namespace Milena.Operations.Modules.Mirrors;
 
-/// <summary>Runs a supervisor for each mirror while this node leads the metadata quorum. Nothing runs until the cluster has a mirror.</summary>
-internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INodeService, IMirrorSupervisors, ISourceOffsets
+/// <summary>
+/// Runs a supervisor for each mirror while this node leads the metadata quorum. Nothing runs until the cluster has a
+/// mirror.
+/// </summary>
+internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
+    : INodeService, IMirrorSupervisors, ISourceOffsets
 {
     /// <summary>Bounds the size of a response, however many of the source's resources are not copied.</summary>
     private const int MaxNotes = 1000;
@@ -46,7 +50,8 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
     public MirrorContext? FindContext(string mirror) => _links.GetValueOrDefault(mirror)?.FindContext();
 
     /// <summary>
-    /// Completes when a round with the mirror's present settings, which began on this node after this call, has succeeded or found the mirror paused.
+    /// Completes when a round with the mirror's present settings, which began on this node after this call, has
+    /// succeeded or found the mirror paused.
     /// </summary>
     /// <param name="kind">The <see cref="IMirrorCopier.Kind"/>; null for a round of each copier.</param>
     /// <param name="skipPause">Ends the pause before that round.</param>
@@ -63,7 +68,8 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         }
     }
 
-    public async Task<bool> TryRefreshAsync(string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions) =>
+    public async Task<bool> TryRefreshAsync(
+        string mirror, string group, bool isShare, IReadOnlyList<TopicPartition> partitions) =>
         FindContext(mirror) is { } context && await _offsets.TryAsync(context, group, isShare, partitions);
 
     public async Task<MirrorSource> CheckAsync(MirrorSettings settings)
@@ -92,7 +98,9 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         return Task.CompletedTask;
     }
 
-    /// <summary>Stops the supervisors before the node's other services, whose shutdown would look like a failure of a mirror.</summary>
+    /// <summary>
+    /// Stops the supervisors before the node's other services, whose shutdown would look like a failure of a mirror.
+    /// </summary>
     public async Task DrainAsync()
     {
         await _stopping.CancelAsync();
@@ -157,10 +165,13 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
             var changed = _host.Changed;
             var isLeader = broker.ReportsForCluster;
             await StopSupervisorsAndLinksAsync(link => link.FindContext() is null, allSupervisors: !isLeader);
-            foreach (var mirror in broker.Metadata.Current.Mirrors.ByName.Keys.Select(_host.Find).OfType<StoredMirror>())
+            foreach (var mirror in broker.Metadata.Current.Mirrors.ByName.Keys.Select(_host.Find)
+                .OfType<StoredMirror>())
             {
                 var link = _links.GetOrAdd(
-                    mirror.Name, _ => new MirrorLink(mirror, _host, node.CreateClient(MirrorAuthorizer.ServiceName), node.Time, _logger));
+                    mirror.Name,
+                    _ => new MirrorLink(
+                        mirror, _host, node.CreateClient(MirrorAuthorizer.ServiceName), node.Time, _logger));
                 if (isLeader && !_supervisors.ContainsKey(mirror.Name))
                 {
                     _supervisors[mirror.Name] = new MirrorSupervisor(link, MirrorsModule.CreateCopiers(node));

@@ -4,16 +4,22 @@ using Milena.Wire;
 
 namespace Milena.Operations.Modules.Mirrors;
 
-/// <summary>Tells the registry's mirror which subjects follow the source and which go back, by the states of their topics.</summary>
+/// <summary>
+/// Tells the registry's mirror which subjects follow the source and which go back, by the states of their topics.
+/// </summary>
 internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
 {
-    /// <summary>A round reads the whole registry, so the pause after it is this many times as long as the round.</summary>
+    /// <summary>
+    /// A round reads the whole registry, so the pause after it is this many times as long as the round.
+    /// </summary>
     private const int PauseFactor = 10;
 
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>The topics that were this cluster's in the last round. If one follows again, its last schemas still go back.</summary>
+    /// <summary>
+    /// The topics that were this cluster's in the last round. If one follows again, its last schemas still go back.
+    /// </summary>
     private HashSet<string> _switched = [];
 
     public string Kind => "schemas";
@@ -30,12 +36,15 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         Func<string, bool>? isReturningSubject = null;
         if (returning.Count > 0)
         {
-            isReturningSubject = subject => FindTopicOfSubject(subject, names) is not { } topic || returning.Contains(topic);
+            isReturningSubject = subject =>
+                FindTopicOfSubject(subject, names) is not { } topic || returning.Contains(topic);
         }
 
-        var notes = await registries.Of(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), isReturningSubject, cancellation);
+        var notes = await registries.Of(context.Name)
+            .CopyAsync(CreateFollowedSubjectFilter(context), isReturningSubject, cancellation);
         _switched = [.. context.Topics.Where(topic => !IsFollowing(topic)).Select(topic => topic.Name)];
-        Interval = TimeSpan.FromTicks(Math.Clamp(PauseFactor * context.Time.GetElapsedTime(began).Ticks, MinPause.Ticks, MaxPause.Ticks));
+        Interval = TimeSpan.FromTicks(
+            Math.Clamp(PauseFactor * context.Time.GetElapsedTime(began).Ticks, MinPause.Ticks, MaxPause.Ticks));
         var mirrorNotes = notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)).ToList();
         if (returning.Count > 0)
         {
@@ -45,13 +54,16 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         return mirrorNotes;
     }
 
-    public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    public async Task FinishAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
-        var notes = await registries.Of(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
+        var notes =
+            await registries.Of(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
         if (notes.FirstOrDefault(note => note.IsConflict && AffectsCutover(note.Subject)) is { } conflict)
         {
-            throw new MirrorRejectedException($"The subject {conflict.Subject} is in conflict with the source's. {conflict.Text}");
+            throw new MirrorRejectedException(
+                $"The subject {conflict.Subject} is in conflict with the source's. {conflict.Text}");
         }
 
         bool AffectsCutover(string subject) =>
@@ -64,9 +76,12 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         return hasJustReturned || topic.State is MirrorState.Returning or MirrorState.HandingBack;
     }
 
-    private static bool IsFollowing(MirrorTopic topic) => topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
+    private static bool IsFollowing(MirrorTopic topic) =>
+        topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
 
-    /// <summary>A subject follows as long as its topic does. Any other follows until the last topic is switched.</summary>
+    /// <summary>
+    /// A subject follows as long as its topic does. Any other follows until the last topic is switched.
+    /// </summary>
     private static Func<string, bool> CreateFollowedSubjectFilter(MirrorContext context)
     {
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
@@ -82,7 +97,10 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         };
     }
 
-    /// <summary>The topic in <c>TOPIC-key</c>, <c>TOPIC-value</c> and <c>TOPIC-RECORD</c>; null for a subject that any topic may use.</summary>
+    /// <summary>
+    /// The topic in <c>TOPIC-key</c>, <c>TOPIC-value</c> and <c>TOPIC-RECORD</c>; null for a subject that any topic may
+    /// use.
+    /// </summary>
     private static string? FindTopicOfSubject(string subject, HashSet<string> mirrored)
     {
         var hasContext = subject.StartsWith(":.", StringComparison.Ordinal);

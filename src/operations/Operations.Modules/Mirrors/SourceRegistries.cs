@@ -6,11 +6,15 @@ using Milena.Wire;
 
 namespace Milena.Operations.Modules.Mirrors;
 
-/// <summary>The schema registries of the mirrors' sources, as the metadata names them now. Every node's registry asks them. Thread-safe.</summary>
+/// <summary>
+/// The schema registries of the mirrors' sources, as the metadata names them now. Every node's registry asks them.
+/// Thread-safe.
+/// </summary>
 internal sealed class SourceRegistries(MetadataStore metadata, SchemasService schemas) : IRegistryMirrors
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _registries = [];
+    private readonly Dictionary<string, (MirrorSettings Settings, HttpClient Http, RegistryMirror Mirror)> _registries =
+        [];
     private MirrorsImage _lastImage = MirrorsImage.Empty;
     private IReadOnlyList<RegistryMirror> _all = [];
 
@@ -54,14 +58,16 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
             return;
         }
 
-        var outdated = _registries.Where(pair => !pair.Value.Settings.Equals(mirrors.ByName.GetValueOrDefault(pair.Key)?.Settings)).ToList();
+        var outdated = _registries.Where(
+            pair => !pair.Value.Settings.Equals(mirrors.ByName.GetValueOrDefault(pair.Key)?.Settings)).ToList();
         foreach (var (name, open) in outdated)
         {
             _registries.Remove(name);
             open.Http.Dispose();
         }
 
-        foreach (var mirror in mirrors.ByName.Values.Where(mirror => mirror.Settings.SchemasUrl is not null && !_registries.ContainsKey(mirror.Name)))
+        foreach (var mirror in mirrors.ByName.Values.Where(
+            mirror => mirror.Settings.SchemasUrl is not null && !_registries.ContainsKey(mirror.Name)))
         {
             var local = schemas.Open();
             var http = SourceService.Open(mirror.Settings, mirror.Settings.SchemasUrl!);

@@ -8,9 +8,12 @@ using Milena.Wire;
 
 namespace Milena.Operations.Modules.Mirrors;
 
-/// <summary>Tells the mirror of SQL statements which topics are switched. It needs no SQL server on this node.</summary>
+/// <summary>
+/// Tells the mirror of SQL statements which topics are switched. It needs no SQL server on this node.
+/// </summary>
 /// <param name="settings">This node's settings for SQL, by ksqlDB's names.</param>
-internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas) : IMirrorCopier
+internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas)
+    : IMirrorCopier
 {
     private readonly QueryOffsets _offsets = new();
     private StatementMirror? _mirror;
@@ -28,30 +31,37 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         var topics = context.Topics.ToDictionary(
-            topic => topic.Name, topic => new MirroredSqlTopic(topic.State is MirrorState.Switched or MirrorState.Returning));
-        var notes = (await GetOrCreateMirror(context).CopyAsync(topics, cancellation)).Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
+            topic => topic.Name,
+            topic => new MirroredSqlTopic(topic.State is MirrorState.Switched or MirrorState.Returning));
+        var notes = (await GetOrCreateMirror(context).CopyAsync(topics, cancellation))
+            .Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
         if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
         {
-            notes = notes.Append(new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again."));
+            notes = notes.Append(
+                new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again."));
         }
 
         return [.. notes];
     }
 
-    public Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) => _offsets.CutAsync(context, [], cancellation);
+    public Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) =>
+        _offsets.CutAsync(context, [], cancellation);
 
-    public Task FinishAloneAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
+    public Task FinishAloneAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
         _offsets.CutAsync(context, topics, cancellation);
 
     /// <summary>A query that is idle now would write its next results to the source, after the switch.</summary>
-    public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
+    public async Task FinishAsync(
+        MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         if (topics[0].IsForced)
         {
             await FinishAloneAsync(context, topics, cancellation);
         }
 
-        if (await GetOrCreateMirror(context).FindWritersAsync([.. topics.Select(topic => topic.Name)], cancellation) is { Count: > 0 } queries)
+        if (await GetOrCreateMirror(context).FindWritersAsync([.. topics.Select(topic => topic.Name)], cancellation)
+            is { Count: > 0 } queries)
         {
             throw new MirrorRejectedException(
                 $"Queries of the source write to these topics. Pause them there first: {string.Join(' ', queries.Select(id => $"PAUSE {id};"))}");
@@ -70,6 +80,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
             schemas(),
             SqlOptions.Of(settings),
             context.Settings.SqlServiceId!,
-            (group, offsets, output, cancellation) => _offsets.CopyAsync(_context, group, offsets, output, cancellation));
+            (group, offsets, output, cancellation) =>
+                _offsets.CopyAsync(_context, group, offsets, output, cancellation));
     }
 }

@@ -5,7 +5,9 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>The cluster's alerts. The quorum's leader reports them; other nodes report only that there is no leader.</summary>
+/// <summary>
+/// The cluster's alerts. The quorum's leader reports them; other nodes report only that there is no leader.
+/// </summary>
 /// <remarks>A node without a broker reports the alerts of its connectors and queries.</remarks>
 internal sealed class AlertMetrics(IClusterAccess cluster, AlertsService alerts) : IMetricsSource
 {
@@ -23,8 +25,11 @@ internal sealed class AlertMetrics(IClusterAccess cluster, AlertsService alerts)
         var present = reportable.Take(MaxAlerts).ToList();
         text.Gauge("milena_alert", "1 for each thing that is wrong with the cluster.");
         present.ForEach(alert => text.Add(1, ("id", alert.Id), ("danger", alert.Finding.DangerName)));
-        // A family of its own, because the words may change while an alert lasts, and Prometheus would take that for a new alert.
+        // A family of its own, because the words may change while an alert lasts, and Prometheus would take that for a
+        // new alert.
         text.Gauge("milena_alert_info", "What is wrong and what to do, for each alert.");
-        present.ForEach(alert => text.Add(1, ("id", alert.Id), ("problem", alert.Finding.Problem), ("remedy", alert.Finding.Remedy)));
+        present.ForEach(
+            alert =>
+                text.Add(1, ("id", alert.Id), ("problem", alert.Finding.Problem), ("remedy", alert.Finding.Remedy)));
     }
 }

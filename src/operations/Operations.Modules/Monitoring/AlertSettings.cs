@@ -4,7 +4,9 @@ using Milena.Operations.Diagnostics;
 namespace Milena.Operations.Modules.Monitoring;
 
 /// <param name="Webhook">Where alerts are sent; null for nowhere. It may hold a secret.</param>
-/// <param name="Interval">The longest time between two checks of the cluster, while there is a webhook or a client asks.</param>
+/// <param name="Interval">
+/// The longest time between two checks of the cluster, while there is a webhook or a client asks.
+/// </param>
 /// <param name="Hold">How long a problem must last before it is reported.</param>
 public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hold, LagLimits Limits)
 {
@@ -18,7 +20,9 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
 
     internal static IReadOnlyList<string> Keys => [WebhookKey, IntervalMsKey, HoldMsKey, LagKey, LagMsKey];
 
-    /// <exception cref="StartupException">A value is invalid. The message omits the webhook's address, which is usually a secret.</exception>
+    /// <exception cref="StartupException">
+    /// A value is invalid. The message omits the webhook's address, which is usually a secret.
+    /// </exception>
     internal static AlertSettings Read(IReadOnlyDictionary<string, string> own)
     {
         var webhook = own.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? ParseWebhookUrl(url) : null;
@@ -38,7 +42,8 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
 
     private static Uri ParseWebhookUrl(string text)
     {
-        if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "" })
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var url)
+            || url is not { Scheme: "http" or "https", UserInfo: "" })
         {
             throw new StartupException(
                 $"{WebhookKey} must be a URL with http or https and without a user, such as https://hooks.example.com/milena.");

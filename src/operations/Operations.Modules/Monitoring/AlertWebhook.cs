@@ -13,7 +13,9 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
         new HttpHandlerOptions { FollowsRedirects = false },
         new HttpClientOptions { Timeout = timeout ?? TimeSpan.FromSeconds(10) });
 
-    /// <exception cref="HttpRequestException">The receiver is not reached, or, where there is a status, refuses.</exception>
+    /// <exception cref="HttpRequestException">
+    /// The receiver is not reached, or, where there is a status, refuses.
+    /// </exception>
     /// <exception cref="TaskCanceledException">It does not respond in time.</exception>
     public async Task SendAsync(Alert alert, CancellationToken cancellation)
     {
@@ -46,7 +48,9 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
     public void Dispose() => _http.Dispose();
 
     /// <summary>
-    /// Escapes angle brackets, which chats read as links or as mentions of all users. Names of groups and connectors may contain them.
+    /// Escapes angle brackets, which chats read as links or as mentions of all users. Names of groups and connectors
+    /// may contain them.
     /// </summary>
-    private static string EscapeChatMarkup(string text) => text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
+    private static string EscapeChatMarkup(string text) =>
+        text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
 }

@@ -9,13 +9,17 @@ using Milena.Platform;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>Checks the cluster's health for the console, the metrics and the probes, and reports problems and their end to a webhook.</summary>
+/// <summary>
+/// Checks the cluster's health for the console, the metrics and the probes, and reports problems and their end to a
+/// webhook.
+/// </summary>
 /// <remarks>
 /// Every node runs the checks, so that all consoles show the same alerts and another node can take over. Only the
 /// quorum's leader sends the cluster's alerts. Each node sends its own alert when the quorum has no leader.
 /// </remarks>
 /// <param name="quorum">Null on a node without a broker, which judges and reports only connectors and queries.</param>
-public sealed class AlertsService(AlertSettings settings, NodeContext node, Func<QuorumStatus>? quorum, TimeProvider time, ILogger log)
+public sealed class AlertsService(
+    AlertSettings settings, NodeContext node, Func<QuorumStatus>? quorum, TimeProvider time, ILogger log)
     : INodeService, IHealthCheck
 {
     private const int MaxWarnings = 20;
@@ -161,7 +165,9 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         }
     }
 
-    /// <remarks>The first check creates the client, so a node that is never asked for its health does not load that code.</remarks>
+    /// <remarks>
+    /// The first check creates the client, so a node that is never asked for its health does not load that code.
+    /// </remarks>
     private async Task<Facts> ReadFactsAsync(CancellationToken cancellation)
     {
         if (quorum is null)
@@ -172,7 +178,10 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         // Alerts need the same rights as metrics.
         _client ??= node.CreateClient(MetricsClient.Service);
         _hasClient = true;
-        return await new FactsReader(_client, security: null).ReadAsync(machine: null, cancellation) with { QuorumLeader = null };
+        return await new FactsReader(_client, security: null).ReadAsync(machine: null, cancellation) with
+        {
+            QuorumLeader = null,
+        };
     }
 
     private async Task<Facts> ReadWorkFactsAsync(CancellationToken cancellation)
@@ -214,12 +223,16 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         _stopping.Token.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Sends the pending alerts. An alert that the receiver does not accept is retried after the next check, if it still applies.</summary>
+    /// <summary>
+    /// Sends the pending alerts. An alert that the receiver does not accept is retried after the next check, if it
+    /// still applies.
+    /// </summary>
     private async Task SendPendingAlertsAsync(AlertTracker tracker, bool isSender, int slowdown)
     {
         if (!isSender)
         {
-            // Keep recent alerts pending: the sending node may have ended just before sending them, and this node may have to take over.
+            // Keep recent alerts pending: the sending node may have ended just before sending them, and this node may
+            // have to take over.
             foreach (var alert in tracker.Unreported(grace: settings.Interval * (1 + slowdown)))
             {
                 tracker.MarkReported(alert);
@@ -228,7 +241,8 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
             return;
         }
 
-        // Limit the time, so that a slow receiver does not delay the checks. The remaining alerts follow after the next check.
+        // Limit the time, so that a slow receiver does not delay the checks. The remaining alerts follow after the next
+        // check.
         var start = time.GetTimestamp();
         foreach (var alert in tracker.Unreported().TakeWhile(_ => time.GetElapsedTime(start) < Timeout))
         {
@@ -238,7 +252,8 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
                 tracker.MarkReported(alert);
                 _hasLoggedSendFailure = false;
             }
-            catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !_stopping.IsCancellationRequested)
+            catch (Exception e)
+                when (e is HttpRequestException or OperationCanceledException && !_stopping.IsCancellationRequested)
             {
                 if (!_hasLoggedSendFailure)
                 {

@@ -9,7 +9,8 @@ namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>How far mirrors are behind their sources. The quorum's leader reports that for the whole cluster.</summary>
 /// <remarks>A value that is not known has no series, so that it never looks like 0.</remarks>
-internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> quorum, Func<MilenaClient?> client) : IMetricsSource
+internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> quorum, Func<MilenaClient?> client)
+    : IMetricsSource
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
@@ -19,7 +20,9 @@ internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> q
     {
         try
         {
-            if (quorum().Role != QuorumRole.Leader || metadata.Current.Mirrors.IsEmpty || client() is not { } clusterClient)
+            if (quorum().Role != QuorumRole.Leader
+                || metadata.Current.Mirrors.IsEmpty
+                || client() is not { } clusterClient)
             {
                 _mirrors = [];
                 return;
@@ -30,7 +33,8 @@ internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> q
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
-            // The page has no more time, or the node stops. Drop the old values, so that a stale lag does not look current.
+            // The page has no more time, or the node stops. Drop the old values, so that a stale lag does not look
+            // current.
             _mirrors = [];
         }
     }
@@ -48,11 +52,20 @@ internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> q
             text.Add(1, ("mirror", mirror), ("topic", topic.Name), ("status", status));
         }
 
-        WriteTopicGauge("lag_records", "Offsets that the source's topic has and this cluster lacks.", topic => topic.RecordsBehind);
-        WriteTopicGauge("lag_seconds", "Time since a mirrored topic last had all records of its source.", topic => topic.SinceInStep()?.TotalSeconds);
-        WriteTopicGauge("stopped_partitions", "Partitions of a mirrored topic that get no records because of an error.", topic => topic.Stopped().Count);
+        WriteTopicGauge(
+            "lag_records", "Offsets that the source's topic has and this cluster lacks.", topic => topic.RecordsBehind);
+        WriteTopicGauge(
+            "lag_seconds",
+            "Time since a mirrored topic last had all records of its source.",
+            topic => topic.SinceInStep()?.TotalSeconds);
+        WriteTopicGauge(
+            "stopped_partitions",
+            "Partitions of a mirrored topic that get no records because of an error.",
+            topic => topic.Stopped().Count);
 
-        text.Gauge("milena_mirror_copy_age_seconds", "Time since a mirror last copied groups, schemas or another kind of thing.");
+        text.Gauge(
+            "milena_mirror_copy_age_seconds",
+            "Time since a mirror last copied groups, schemas or another kind of thing.");
         foreach (var mirror in mirrors)
         {
             foreach (var round in mirror.Rounds.Where(round => round.Age is not null))

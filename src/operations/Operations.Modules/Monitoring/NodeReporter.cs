@@ -14,8 +14,13 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <param name="certificates">This node's certificates, with their expiry times.</param>
 /// <param name="work">Asks this node's own services.</param>
 internal sealed class NodeReporter(
-    Func<IEnumerable<(string Listener, DateTimeOffset End)>> certificates, ReplicaHost replicas, Func<QuorumStatus> quorum, WorkService work,
-    LagLimits limits, UsageRecorder usage, SchedulerService? scheduler) : INodeReports
+    Func<IEnumerable<(string Listener, DateTimeOffset End)>> certificates,
+    ReplicaHost replicas,
+    Func<QuorumStatus> quorum,
+    WorkService work,
+    LagLimits limits,
+    UsageRecorder usage,
+    SchedulerService? scheduler) : INodeReports
 {
     /// <summary>A dying disk may have thousands of damaged ranges. The node's log names them all.</summary>
     private const int MaxDamageReported = 100;
@@ -33,25 +38,40 @@ internal sealed class NodeReporter(
     {
         var connectors = await work.Reader.ConnectorsAsync(CancellationToken.None);
         var facts = connectors.Select(ConnectorFacts.Of);
-        return NodeReport.Write(facts.Select(connector => connector with { Condition = ToCompatibleCondition(connector.Condition) }));
+        return NodeReport.Write(
+            facts.Select(connector => connector with { Condition = ToCompatibleCondition(connector.Condition) }));
     }
 
     private async Task<string> WriteQueriesAsync()
     {
         var queries = await work.Reader.QueriesAsync(CancellationToken.None);
         var facts = queries.Select(QueryFacts.Of);
-        return NodeReport.Write(facts.Select(query => query with { Condition = ToCompatibleCondition(query.Condition) }));
+        return NodeReport.Write(
+            facts.Select(query => query with { Condition = ToCompatibleCondition(query.Condition) }));
     }
 
     private NodeReport CreateNodeReport()
     {
         return new NodeReport
         {
-            Certificates = [.. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End))],
+            Certificates =
+            [
+                .. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End)),
+            ],
             FullDirectories = [.. replicas.FindFullDirectories()],
             Damage = [.. replicas.Repairs.Damage.Take(MaxDamageReported).Select(damage => new DamageFacts(
-                damage.Partition.ToString(), damage.Range.From, damage.Range.To, damage.Range.Reason, damage.IsLost, damage.HasOtherReplicas))],
-            StalledSchedules = [.. (scheduler?.ReadUnpausedStatus() ?? []).Where(status => status.Stall > TimeSpan.Zero).Select(ToScheduleFacts)],
+                damage.Partition.ToString(),
+                damage.Range.From,
+                damage.Range.To,
+                damage.Range.Reason,
+                damage.IsLost,
+                damage.HasOtherReplicas))],
+            StalledSchedules =
+            [
+                .. (scheduler?.ReadUnpausedStatus() ?? [])
+                    .Where(status => status.Stall > TimeSpan.Zero)
+                    .Select(ToScheduleFacts),
+            ],
             QuorumLeader = quorum() is { HasLeaderContact: true, LeaderId: { } leader } ? leader : -1,
             HasConnectors = work.Reader.HasConnect,
             HasQueries = work.Reader.HasSql,
@@ -66,6 +86,10 @@ internal sealed class NodeReporter(
             Stall = status.Stall,
         };
 
-    /// <summary>Earlier versions cannot read <see cref="Condition.Unknown"/>. Reports only raise alerts, and its cause has its own.</summary>
-    private static Condition ToCompatibleCondition(Condition condition) => condition == Condition.Unknown ? Condition.Running : condition;
+    /// <summary>
+    /// Earlier versions cannot read <see cref="Condition.Unknown"/>. Reports only raise alerts, and its cause has its
+    /// own.
+    /// </summary>
+    private static Condition ToCompatibleCondition(Condition condition) =>
+        condition == Condition.Unknown ? Condition.Running : condition;
 }

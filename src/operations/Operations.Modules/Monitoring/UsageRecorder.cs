@@ -8,7 +8,9 @@ using Milena.Replication;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>Samples this broker's traffic, CPU time and memory, so that any console can chart them from the node's start.</summary>
+/// <summary>
+/// Samples this broker's traffic, CPU time and memory, so that any console can chart them from the node's start.
+/// </summary>
 /// <remarks>It uses the machine's clock instead of the node's, because CPU time passes by that clock.</remarks>
 internal sealed class UsageRecorder(TopicTraffic traffic, ILogger log) : INodeService
 {
@@ -31,7 +33,8 @@ internal sealed class UsageRecorder(TopicTraffic traffic, ILogger log) : INodeSe
 
     public Task StartAsync(CancellationToken stopping)
     {
-        _recording = SupervisedLoop.Restarts((error, pause) => ModuleLog.UsageFailed(log, pause, error)).Start(RecordAsync, _stopping.Token);
+        _recording = SupervisedLoop.Restarts((error, pause) => ModuleLog.UsageFailed(log, pause, error))
+            .Start(RecordAsync, _stopping.Token);
         return Task.CompletedTask;
     }
 

@@ -7,7 +7,9 @@ using Milena.Operations.Sql;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>The states and dropped records of connectors and persistent queries. They are those of the whole cluster.</summary>
+/// <summary>
+/// The states and dropped records of connectors and persistent queries. They are those of the whole cluster.
+/// </summary>
 internal sealed class WorkMetrics(IClusterAccess cluster, WorkService work) : IMetricsSource
 {
     private IReadOnlyList<ConnectorStatus> _connectors = [];
@@ -44,7 +46,8 @@ internal sealed class WorkMetrics(IClusterAccess cluster, WorkService work) : IM
         {
             foreach (var (task, state) in connector.Tasks.Index())
             {
-                text.Add(1, ("connector", connector.Name), ("task", $"{task}"), ("status", state.Name.ToLowerInvariant()));
+                text.Add(
+                    1, ("connector", connector.Name), ("task", $"{task}"), ("status", state.Name.ToLowerInvariant()));
             }
         }
 
@@ -54,7 +57,8 @@ internal sealed class WorkMetrics(IClusterAccess cluster, WorkService work) : IM
             text.Add(connector.DroppedRecords, ("connector", connector.Name));
         }
 
-        text.Counter("milena_sql_dropped_records_total", "Records that a query of SQL has dropped because of an error.");
+        text.Counter(
+            "milena_sql_dropped_records_total", "Records that a query of SQL has dropped because of an error.");
         foreach (var query in _queries)
         {
             text.Add(query.Dropped?.Total ?? 0, ("query", query.Id));

@@ -7,7 +7,9 @@ using Milena.Sql.Modules;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>Asks this node's worker and SQL server for the cluster's connectors and queries, for reports and metrics.</summary>
+/// <summary>
+/// Asks this node's worker and SQL server for the cluster's connectors and queries, for reports and metrics.
+/// </summary>
 internal sealed class WorkService : INodeService
 {
     private readonly NodeContext _node;
@@ -38,7 +40,9 @@ internal sealed class WorkService : INodeService
     {
         var handler = new Lazy<HttpMessageHandler>(CreateHandler);
         return new WorkReader(
-            () => FindActiveServiceAddress(ConnectModule.Port), () => FindActiveServiceAddress(SqlModule.Port), () => handler.Value);
+            () => FindActiveServiceAddress(ConnectModule.Port),
+            () => FindActiveServiceAddress(SqlModule.Port),
+            () => handler.Value);
     }
 
     private HttpMessageHandler CreateHandler()
@@ -51,5 +55,7 @@ internal sealed class WorkService : INodeService
 
     /// <summary>A service without its topic has nothing to report. Asking it would only load its code.</summary>
     private Uri? FindActiveServiceAddress(ServicePort port) =>
-        _node.EndpointOf(port.Key) is { WorkTopic: { } topic } service && _node.Cluster.MayHaveTopic(topic) ? service.Address : null;
+        _node.EndpointOf(port.Key) is { WorkTopic: { } topic } service && _node.Cluster.MayHaveTopic(topic)
+            ? service.Address
+            : null;
 }

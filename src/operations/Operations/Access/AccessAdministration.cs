@@ -46,7 +46,13 @@ public static class AccessAdministration
             return [QuotaKeys.ConnectionCreationRate];
         }
 
-        return [QuotaKeys.ProducerByteRate, QuotaKeys.ConsumerByteRate, QuotaKeys.RequestPercentage, QuotaKeys.ControllerMutationRate];
+        return
+        [
+            QuotaKeys.ProducerByteRate,
+            QuotaKeys.ConsumerByteRate,
+            QuotaKeys.RequestPercentage,
+            QuotaKeys.ControllerMutationRate,
+        ];
     }
 
     /// <summary>Says where the names of a quota most likely do not mean what their author meant.</summary>
@@ -57,9 +63,11 @@ public static class AccessAdministration
     extension(AdminClient admin)
     {
         /// <summary>The rules that match any of the filters, ordered by principal and resource.</summary>
-        public async Task<IReadOnlyList<AclRule>> ListRulesAsync(IEnumerable<AclFilter> filters, CancellationToken cancellation = default)
+        public async Task<IReadOnlyList<AclRule>> ListRulesAsync(
+            IEnumerable<AclFilter> filters, CancellationToken cancellation = default)
         {
-            var found = await Task.WhenAll(filters.Select(filter => admin.DescribeAclsAsync(filter, cancellation))).ConfigureAwait(false);
+            var found = await Task.WhenAll(filters.Select(filter => admin.DescribeAclsAsync(filter, cancellation)))
+                .ConfigureAwait(false);
             return
             [
                 .. found.SelectMany(rules => rules).Distinct()
@@ -71,7 +79,8 @@ public static class AccessAdministration
         }
 
         /// <summary>As <c>ListRulesAsync</c>, but null where the cluster has no authorizer.</summary>
-        public async Task<IReadOnlyList<AclRule>?> FindRulesAsync(IEnumerable<AclFilter> filters, CancellationToken cancellation = default)
+        public async Task<IReadOnlyList<AclRule>?> FindRulesAsync(
+            IEnumerable<AclFilter> filters, CancellationToken cancellation = default)
         {
             try
             {
@@ -86,7 +95,9 @@ public static class AccessAdministration
         /// <summary>Deletes this rule and no other.</summary>
         public async Task DeleteRuleAsync(AclRule rule, CancellationToken cancellation = default)
         {
-            var filter = new AclFilter(rule.ResourceType, rule.ResourceName, rule.Principal, rule.Operation, rule.Permission, rule.Pattern, rule.Host);
+            var filter = new AclFilter(
+                rule.ResourceType, rule.ResourceName, rule.Principal, rule.Operation, rule.Permission, rule.Pattern,
+                rule.Host);
             var results = await admin.DeleteAclsAsync([filter], cancellation).ConfigureAwait(false);
             results.ThrowIfFailed();
         }
@@ -95,7 +106,8 @@ public static class AccessAdministration
         /// <remarks>Sends no request that could be denied, since a denial would appear in the audit log.</remarks>
         public async Task<bool> MayHideAsync(AclResourceType type, CancellationToken cancellation = default)
         {
-            var cluster = await admin.DescribeClusterAsync(includeAuthorizedOperations: true, cancellation: cancellation).ConfigureAwait(false);
+            var cluster = await admin.DescribeClusterAsync(
+                includeAuthorizedOperations: true, cancellation: cancellation).ConfigureAwait(false);
             if (cluster.AuthorizedOperations is not { } allowed)
             {
                 return false;
@@ -106,24 +118,38 @@ public static class AccessAdministration
                 return true;
             }
 
-            // A client that may describe the cluster sees all groups. Topics and transactional ids need rights of their own.
+            // A client that may describe the cluster sees all groups. Topics and transactional ids need rights of their
+            // own.
             if (type == AclResourceType.Group
-                || await admin.FindRulesAsync([new(AclResourceType.Cluster)], cancellation).ConfigureAwait(false) is not { } rules)
+                || await admin.FindRulesAsync([new(AclResourceType.Cluster)], cancellation).ConfigureAwait(false)
+                    is not { } rules)
             {
                 return false;
             }
 
-            // Brokers do not tell a client its principal. A client with a right that no rule and no setting gives is a super user.
+            // Brokers do not tell a client its principal. A client with a right that no rule and no setting gives is a
+            // super user.
             var isSuper = allowed.Contains(AclOperation.ClusterAction)
-                && !rules.Any(rule => rule is { Permission: AclPermission.Allow, Operation: AclOperation.All or AclOperation.ClusterAction })
-                && await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false) is [{ Policy.AllowWithoutRule: false }, ..];
+                && !rules.Any(
+                    rule => rule is
+                    {
+                        Permission: AclPermission.Allow, Operation: AclOperation.All
+                        or AclOperation.ClusterAction
+                    })
+                && await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false)
+                    is [{ Policy.AllowWithoutRule: false }, ..];
             return !isSuper;
         }
 
-        /// <summary>The settings that decide about access, for each broker that tells them to this client, in the order of their ids.</summary>
-        public async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> ListPoliciesAsync(CancellationToken cancellation = default)
+        /// <summary>
+        /// The settings that decide about access, for each broker that tells them to this client, in the order of their
+        /// ids.
+        /// </summary>
+        public async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> ListPoliciesAsync(
+            CancellationToken cancellation = default)
         {
-            var cluster = await admin.DescribeClusterAsync(includeAuthorizedOperations: true, cancellation: cancellation).ConfigureAwait(false);
+            var cluster = await admin.DescribeClusterAsync(
+                includeAuthorizedOperations: true, cancellation: cancellation).ConfigureAwait(false);
             if (cluster.AuthorizedOperations?.Contains(AclOperation.DescribeConfigs) == false)
             {
                 return [];
@@ -137,7 +163,8 @@ public static class AccessAdministration
             return
             [
                 .. ids.Select(id => (Id: id, Settings: described.Values.GetValueOrDefault(ConfigResource.Broker(id))))
-                    // Apache Kafka hides the values of these settings, as of all that its brokers do not define themselves.
+                    // Apache Kafka hides the values of these settings, as of all that its brokers do not define
+                    // themselves.
                     .Where(broker => broker.Settings?.Values.Any(setting => setting.IsSensitive) == false)
                     .Select(broker => (broker.Id, ParsePolicy(broker.Settings!)))
             ];
@@ -148,9 +175,13 @@ public static class AccessAdministration
         {
             var passwords = (await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false))
                 .ToDictionary(user => $"User:{user.Key}",
-                    user => (Name: user.Key, Mechanisms: user.Value.Select(credential => credential.Mechanism).ToList()));
-            var rules = (await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) ?? []).ToLookup(rule => rule.Principal);
-            var superUsers = (await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false)).SelectMany(entry => entry.Policy.SuperUsers).ToHashSet();
+                    user => (Name: user.Key,
+                        Mechanisms: user.Value.Select(credential => credential.Mechanism).ToList()));
+            var rules = (await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) ?? [])
+                .ToLookup(rule => rule.Principal);
+            var superUsers = (await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false))
+                .SelectMany(entry => entry.Policy.SuperUsers)
+                .ToHashSet();
             var principals = passwords.Keys
                 .Union(rules.Select(group => group.Key))
                 .Union(superUsers)
@@ -167,16 +198,23 @@ public static class AccessAdministration
         /// <summary>Adds a user, or changes its password.</summary>
         /// <param name="mechanisms">Null for all.</param>
         public async Task SetPasswordAsync(
-            string user, string password, IReadOnlyList<ScramMechanism>? mechanisms = null, CancellationToken cancellation = default)
+            string user,
+            string password,
+            IReadOnlyList<ScramMechanism>? mechanisms = null,
+            CancellationToken cancellation = default)
         {
             foreach (var mechanism in mechanisms ?? Mechanisms)
             {
-                await admin.SetScramPasswordAsync(user, password, mechanism, cancellation: cancellation).ConfigureAwait(false);
+                await admin.SetScramPasswordAsync(user, password, mechanism, cancellation: cancellation)
+                    .ConfigureAwait(false);
             }
         }
 
-        /// <summary>What an administrator should know before deleting a user; null where there is no such user.</summary>
-        public async Task<IReadOnlyList<string>?> WarnOfDeletingAsync(string user, CancellationToken cancellation = default)
+        /// <summary>
+        /// What an administrator should know before deleting a user; null where there is no such user.
+        /// </summary>
+        public async Task<IReadOnlyList<string>?> WarnOfDeletingAsync(
+            string user, CancellationToken cancellation = default)
         {
             var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
             if (!users.ContainsKey(user))
@@ -193,8 +231,9 @@ public static class AccessAdministration
 
             if (users.Count == 1)
             {
-                warnings.Add("It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
-                    + "where its nodes have this setting.");
+                warnings.Add(
+                    "It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
+                        + "where its nodes have this setting.");
             }
 
             return warnings;
@@ -203,14 +242,17 @@ public static class AccessAdministration
         /// <summary>Deletes all passwords of a user. Its rules and quotas stay.</summary>
         public async Task DeleteUserAsync(string user, CancellationToken cancellation = default)
         {
-            foreach (var credential in (await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false)).GetValueOrDefault(user) ?? [])
+            foreach (var credential in (await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false))
+                .GetValueOrDefault(user)
+                ?? [])
             {
                 await admin.DeleteScramPasswordAsync(user, credential.Mechanism, cancellation).ConfigureAwait(false);
             }
         }
 
         /// <param name="entity">Limits the list to entities that have these parts; null for all.</param>
-        public async Task<IReadOnlyList<Quota>> ListQuotasAsync(QuotaEntity? entity = null, CancellationToken cancellation = default) =>
+        public async Task<IReadOnlyList<Quota>> ListQuotasAsync(
+            QuotaEntity? entity = null, CancellationToken cancellation = default) =>
         [
             .. (await admin.DescribeQuotasAsync(entity, cancellation).ConfigureAwait(false))
                 .SelectMany(pair => pair.Value.Select(quota => new Quota(pair.Key, quota.Key, quota.Value)))

@@ -6,7 +6,9 @@ using Milena.Security.Rules;
 
 namespace Milena.Operations.Access;
 
-/// <summary>Serves an <see cref="AccessQuery"/> by running the brokers' authorizer on the cluster's rules and settings.</summary>
+/// <summary>
+/// Serves an <see cref="AccessQuery"/> by running the brokers' authorizer on the cluster's rules and settings.
+/// </summary>
 public sealed class AccessExplainer
 {
     private static readonly AccessPolicy AclsOnlyPolicy = new([], AllowWithoutRule: false, AuditTopic: null);
@@ -30,7 +32,8 @@ public sealed class AccessExplainer
 
     /// <summary>The user's groups as principals.</summary>
     private IEnumerable<string> Memberships =>
-        _client.Principal.Groups.Union(_policy.Directory?.Of(_client.Principal.Name) ?? []).Select(group => $"{Principal.GroupType}:{group}");
+        _client.Principal.Groups.Union(_policy.Directory?.Of(_client.Principal.Name) ?? [])
+            .Select(group => $"{Principal.GroupType}:{group}");
 
     private bool IsAllowed => Decisions.All(decision => decision.Decision.IsAllowed);
 
@@ -38,17 +41,21 @@ public sealed class AccessExplainer
     private IEnumerable<(AclRule Need, AccessDecision Decision)> Decisions =>
         _query.Needs.SelectMany(need => new[] { need, need with { Operation = AclOperation.Describe } })
             .Select(need => (Need: need, Decision: Decide(need, _rules)))
-            .Where(entry => entry.Need.Operation != AclOperation.Describe || entry.Decision is { IsAllowed: false, Ground: AccessReason.Rule });
+            .Where(
+                entry => entry.Need.Operation != AclOperation.Describe
+                    || entry.Decision is { IsAllowed: false, Ground: AccessReason.Rule });
 
     /// <exception cref="FormatException">The host is no IP address.</exception>
     /// <exception cref="ClientException">The client that asks may not describe the cluster.</exception>
-    public static async Task<AccessResult> RequestAsync(AdminClient admin, AccessQuery query, CancellationToken cancellation = default)
+    public static async Task<AccessResult> RequestAsync(
+        AdminClient admin, AccessQuery query, CancellationToken cancellation = default)
     {
         if (query.Host is { } host)
         {
             if (!RuleText.IsAddress(host))
             {
-                throw new FormatException($"'{host}' is no IP address. Brokers know a client by its address, such as 10.0.0.7, not by a name.");
+                throw new FormatException(
+                    $"'{host}' is no IP address. Brokers know a client by its address, such as 10.0.0.7, not by a name.");
             }
 
             query = query with { Host = NormalizeAddress(IPAddress.Parse(host)) };
@@ -56,7 +63,12 @@ public sealed class AccessExplainer
 
         if (await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) is not { } rules)
         {
-            return new(true, FormatSummary(query, true), [], [], ["The cluster has no authorizer, so every client may do everything."]);
+            return new(
+                true,
+                FormatSummary(query, true),
+                [],
+                [],
+                ["The cluster has no authorizer, so every client may do everything."]);
         }
 
         var policies = await ReadPoliciesAsync(admin, ParsePrincipal(query), cancellation).ConfigureAwait(false);
@@ -69,14 +81,16 @@ public sealed class AccessExplainer
             if (new AccessExplainer(query, rules, policy).IsAllowed != result.IsAllowed)
             {
                 var ending = policy.Directory is null ? "." : ", and check that both reach the directory.";
-                notes.Add($"Broker {broker} responds differently from broker {policies[0].Broker}: give all brokers the same settings{ending}");
+                notes.Add(
+                    $"Broker {broker} responds differently from broker {policies[0].Broker}: give all brokers the same settings{ending}");
             }
         }
 
         if (policies.Count == 0)
         {
-            notes.Add($"The brokers do not show you {AccessPolicy.SuperUsersSetting} and {AccessPolicy.AllowWithoutRuleSetting}, "
-                + "which can allow more than the ACLs. Neither do they show the groups of a directory.");
+            notes.Add(
+                $"The brokers do not show you {AccessPolicy.SuperUsersSetting} and {AccessPolicy.AllowWithoutRuleSetting}, "
+                    + "which can allow more than the ACLs. Neither do they show the groups of a directory.");
             result = result with { Summary = $"By the ACLs alone, {result.Summary}" };
         }
 
@@ -87,14 +101,16 @@ public sealed class AccessExplainer
             var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
             if (users.Count > 0 && !users.ContainsKey(user.Name))
             {
-                notes.Add($"No user '{user.Name}' has a password in the cluster. Check the name, unless the client authenticates in another way.");
+                notes.Add(
+                    $"No user '{user.Name}' has a password in the cluster. Check the name, unless the client authenticates in another way.");
             }
         }
 
         return result with { Notes = notes };
     }
 
-    private static Principal ParsePrincipal(AccessQuery query) => Principal.Parse(AccessGrant.PrincipalOf(query.User)).In(query.MemberOf);
+    private static Principal ParsePrincipal(AccessQuery query) =>
+        Principal.Parse(AccessGrant.PrincipalOf(query.User)).In(query.MemberOf);
 
     /// <summary>The policy of each broker, with what its directory says of the user.</summary>
     private static async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> ReadPoliciesAsync(
@@ -108,20 +124,28 @@ public sealed class AccessExplainer
 
         var name = GroupsReport.NameFor(user.Name);
         var described = await admin.DescribeConfigsAsync(
-            [.. policies.Select(policy => ConfigResource.Broker(policy.Broker))], [name], cancellation: cancellation).ConfigureAwait(false);
+            [.. policies.Select(policy => ConfigResource.Broker(policy.Broker))],
+            [name],
+            cancellation: cancellation).ConfigureAwait(false);
         described.ThrowIfFailed();
-        return [.. policies.Select(policy => (policy.Broker, policy.Policy with { Directory = ParseGroupsReport(policy.Broker) }))];
+        return
+        [
+            .. policies.Select(
+                policy => (policy.Broker, policy.Policy with { Directory = ParseGroupsReport(policy.Broker) })),
+        ];
 
         GroupsReport? ParseGroupsReport(int broker)
         {
-            var text = NodeReports.Join(name, piece => described.Values[ConfigResource.Broker(broker)].GetValueOrDefault(piece)?.Value);
+            var text = NodeReports.Join(
+                name, piece => described.Values[ConfigResource.Broker(broker)].GetValueOrDefault(piece)?.Value);
             return text is null ? null : GroupsReport.Parse(text);
         }
     }
 
     private static bool IsForGroup(string principal) => Principal.Parse(principal).Type == Principal.GroupType;
 
-    private static string NormalizeAddress(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
+    private static string NormalizeAddress(IPAddress address) =>
+        (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 
     private static string FormatSummary(AccessQuery query, bool isAllowed)
     {
@@ -144,11 +168,13 @@ public sealed class AccessExplainer
 
     // The enumerations of the client and of the broker both have Kafka's numbers.
     private static AccessRule ToBrokerRule(AclRule rule) => new(
-        (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.Pattern, rule.Principal, rule.Host, (Operation)rule.Operation,
+        (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.Pattern, rule.Principal, rule.Host,
+        (Operation)rule.Operation,
         (RulePermission)rule.Permission);
 
     private static AclRule ToClientRule(AccessRule rule) => new(
-        (AclResourceType)rule.ResourceType, rule.ResourceName, rule.Principal, (AclOperation)rule.Operation, (AclPermission)rule.Permission,
+        (AclResourceType)rule.ResourceType, rule.ResourceName, rule.Principal, (AclOperation)rule.Operation,
+        (AclPermission)rule.Permission,
         (AclPattern)rule.Pattern, rule.Host);
 
     private static Resource ToResource(AclRule need) => new((ResourceType)need.ResourceType, need.ResourceName);
@@ -156,7 +182,8 @@ public sealed class AccessExplainer
     private static RuleFilter CreateMatchFilter(AclRule need) =>
         new((sbyte)need.ResourceType, need.ResourceName, (sbyte)AclPattern.Match, null, null, 1, 1);
 
-    private static string FormatRules(IEnumerable<AccessRule> rules) => string.Join("; ", rules.Select(rule => RuleText.Of(ToClientRule(rule))));
+    private static string FormatRules(IEnumerable<AccessRule> rules) =>
+        string.Join("; ", rules.Select(rule => RuleText.Of(ToClientRule(rule))));
 
     private AccessResult ExplainAccess()
     {
@@ -170,14 +197,18 @@ public sealed class AccessExplainer
             $"{AccessGrant.WordOf(decision.Need.Operation)} on {RuleText.ResourceOf(decision.Need)}",
             decision.Decision.IsAllowed,
             DescribeDecision(decision.Need, decision.Decision)));
-        return new AccessResult(isAllowed, FormatSummary(_query, isAllowed), [.. checks], fixes, [.. CreateNotes(isAllowed, fixes)]);
+        return new AccessResult(
+            isAllowed, FormatSummary(_query, isAllowed), [.. checks], fixes, [.. CreateNotes(isAllowed, fixes)]);
     }
 
     private AccessDecision Decide(AclRule need, IEnumerable<AclRule> rules)
     {
         var inForce = CreateMatchFilter(need);
         return _policy.Explain(
-            [.. rules.Select(ToBrokerRule).Where(rule => inForce.Takes(rule) || rule.ResourceType == ResourceType.Cluster)],
+            [
+                .. rules.Select(ToBrokerRule)
+                    .Where(rule => inForce.Takes(rule) || rule.ResourceType == ResourceType.Cluster),
+            ],
             _client,
             (Operation)need.Operation,
             ToResource(need));
@@ -189,18 +220,21 @@ public sealed class AccessExplainer
             $"{Memberships.Prepend(need.Principal).First(_policy.SuperUsers.Contains)} is one of {AccessPolicy.SuperUsersSetting}, "
             + "which may do everything.",
         { Ground: AccessReason.Service } => "The service has this permission without an ACL.",
-        { Ground: AccessReason.AuditTopic } => "This is the audit topic. Only brokers may write to it, whatever ACLs for topics allow.",
+        { Ground: AccessReason.AuditTopic } =>
+            "This is the audit topic. Only brokers may write to it, whatever ACLs for topics allow.",
         { Ground: AccessReason.Rule, IsAllowed: true } => $"An ACL allows it: {FormatRules(decision.Rules)}.",
         { Ground: AccessReason.Rule } => $"An ACL denies it, whatever others allow: {FormatRules(decision.Rules)}.",
         { IsAllowed: true } => $"No ACL is for this {RuleText.WordOf(need.ResourceType)}, and {AccessPolicy.AllowWithoutRuleSetting} is true.",
-        _ when Decide(need, [.. _rules, need]) is { Ground: AccessReason.AuditTopic } anyway => DescribeDecision(need, anyway),
+        _ when Decide(need, [.. _rules, need]) is { Ground: AccessReason.AuditTopic } anyway =>
+            DescribeDecision(need, anyway),
         _ => string.Join(' ', DescribeNearMisses(need).Prepend("No ACL allows it.")),
     };
 
     /// <summary>Rules that would allow it if they were read as their authors most likely meant them.</summary>
     private IEnumerable<string> DescribeNearMisses(AclRule need)
     {
-        foreach (var rule in _rules.Where(rule => rule.Permission == AclPermission.Allow && rule.ResourceType == need.ResourceType))
+        foreach (var rule in _rules.Where(
+            rule => rule.Permission == AclPermission.Allow && rule.ResourceType == need.ResourceType))
         {
             // All likely mistakes are corrected, and the last one found is reported.
             var corrected = rule;
@@ -211,7 +245,8 @@ public sealed class AccessExplainer
                 mistake = "it is for that host only.";
             }
 
-            if (rule.Principal != need.Principal && rule.Principal.Equals(need.Principal, StringComparison.OrdinalIgnoreCase))
+            if (rule.Principal != need.Principal
+                && rule.Principal.Equals(need.Principal, StringComparison.OrdinalIgnoreCase))
             {
                 corrected = corrected with { Principal = need.Principal };
                 mistake = "capital and small letters differ.";
@@ -223,7 +258,8 @@ public sealed class AccessExplainer
                 mistake = "its * is no wildcard.";
             }
 
-            if (mistake is not null && _policy.Applies(ToBrokerRule(corrected), _client, (Operation)need.Operation, ToResource(need)))
+            if (mistake is not null
+                && _policy.Applies(ToBrokerRule(corrected), _client, (Operation)need.Operation, ToResource(need)))
             {
                 yield return $"The ACL \"{RuleText.Of(rule)}\" does not apply: {mistake}";
             }
@@ -232,12 +268,16 @@ public sealed class AccessExplainer
 
     private List<AccessFix> SuggestFixes(List<(AclRule Need, AccessDecision Decision)> decisions)
     {
-        var denying = decisions.Where(decision => !decision.Decision.IsAllowed).SelectMany(decision => decision.Decision.Rules).Select(ToClientRule)
+        var denying = decisions.Where(decision => !decision.Decision.IsAllowed)
+            .SelectMany(decision => decision.Decision.Rules)
+            .Select(ToClientRule)
             .Distinct().ToList();
         // A client may still lack a rule that allows, once the rules that deny are gone.
         var remainingRules = _rules.Except(denying).ToList();
         // A user whose rules name hosts is not meant to come from everywhere.
-        var isBoundToHosts = remainingRules.Exists(rule => rule is { Permission: AclPermission.Allow, Host: not "*" } && rule.Principal == $"{_client.Principal}");
+        var isBoundToHosts = remainingRules.Exists(
+            rule => rule is { Permission: AclPermission.Allow, Host: not "*" }
+                && rule.Principal == $"{_client.Principal}");
         var missing = _query.Needs.Where(need => !Decide(need, remainingRules).IsAllowed)
             .Select(need => isBoundToHosts && _query.Host is { } host ? need with { Host = host } : need)
             .ToList();
@@ -251,7 +291,8 @@ public sealed class AccessExplainer
 
     private static bool IsBroadRule(AclRule rule) =>
         IsForGroup(rule.Principal)
-        || rule is { Principal: AccessRule.Everyone } or { ResourceName: AccessRule.Any } or { Pattern: AclPattern.Prefixed };
+        || rule is { Principal: AccessRule.Everyone } or { ResourceName: AccessRule.Any }
+            or { Pattern: AclPattern.Prefixed };
 
     private bool MayApplyToClient(AclRule rule) =>
         rule.Principal == AccessRule.Everyone || rule.Principal == $"{_client.Principal}" || IsForGroup(rule.Principal);
@@ -310,7 +351,8 @@ public sealed class AccessExplainer
         }
 
         // A token is seen only by the broker that its client shows it to.
-        var others = _rules.Where(rule => _query.Needs.Any(need => CreateMatchFilter(need).Takes(ToBrokerRule(rule)))).Select(rule => rule.Principal)
+        var others = _rules.Where(rule => _query.Needs.Any(need => CreateMatchFilter(need).Takes(ToBrokerRule(rule))))
+            .Select(rule => rule.Principal)
             .Union(_policy.SuperUsers)
             .Where(IsForGroup)
             .Where(group => IsAllowedAsMember(group) != isAllowed)

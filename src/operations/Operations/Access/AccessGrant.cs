@@ -4,7 +4,10 @@ using Milena.Platform;
 
 namespace Milena.Operations.Access;
 
-/// <summary>The resources that access rules apply to: names or prefixes of topics, groups and transactional ids, and the cluster.</summary>
+/// <summary>
+/// The resources that access rules apply to: names or prefixes of topics, groups and transactional ids, and the
+/// cluster.
+/// </summary>
 public sealed record AccessScope
 {
     private const string Cluster = "kafka-cluster";
@@ -29,7 +32,8 @@ public sealed record AccessScope
             .Concat(ToResources(AclResourceType.TransactionalId, TransactionalIds))
             .Concat(IncludesCluster ? new[] { (AclResourceType.Cluster, Cluster, AclPattern.Literal) } : []);
 
-    private IEnumerable<(AclResourceType Type, string Name, AclPattern Pattern)> ToResources(AclResourceType type, IEnumerable<string> names) =>
+    private IEnumerable<(AclResourceType Type, string Name, AclPattern Pattern)> ToResources(
+        AclResourceType type, IEnumerable<string> names) =>
         names.Select(name => (type, name, ArePrefixes && name != "*" ? AclPattern.Prefixed : AclPattern.Literal));
 }
 
@@ -70,9 +74,15 @@ public static class AccessGrant
     }
 
     /// <summary>The rules that allow or deny a user the operations on each of the resources.</summary>
-    /// <exception cref="FormatException">A word is no operation, or there is no resource that it could be for.</exception>
+    /// <exception cref="FormatException">
+    /// A word is no operation, or there is no resource that it could be for.
+    /// </exception>
     public static IReadOnlyList<AclRule> RulesFor(
-        string user, IEnumerable<string> words, AccessScope scope, AclPermission permission = AclPermission.Allow, string host = "*")
+        string user,
+        IEnumerable<string> words,
+        AccessScope scope,
+        AclPermission permission = AclPermission.Allow,
+        string host = "*")
     {
         if (scope.IsEmpty)
         {
@@ -86,7 +96,10 @@ public static class AccessGrant
             foreach (var (type, name, pattern) in scope.Resources)
             {
                 rules.AddRange(
-                    ExpandOperations(word, type).Select(operation => new AclRule(type, name, PrincipalOf(user), operation, permission, pattern, host)));
+                    ExpandOperations(word, type)
+                        .Select(
+                            operation =>
+                                new AclRule(type, name, PrincipalOf(user), operation, permission, pattern, host)));
             }
 
             if (rules.Count == countBefore)
@@ -112,7 +125,8 @@ public static class AccessGrant
     {
         var matches = Operations
             .Where(operation =>
-                WordOf(operation) == word.ToLowerInvariant() || operation.ToString().Equals(word, StringComparison.OrdinalIgnoreCase))
+                WordOf(operation) == word.ToLowerInvariant()
+                    || operation.ToString().Equals(word, StringComparison.OrdinalIgnoreCase))
             .ToList();
         if (matches.Count != 1)
         {

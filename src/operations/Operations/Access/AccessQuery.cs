@@ -17,7 +17,10 @@ public sealed record AccessQuery(string User, bool Produces, string Topic)
 
     public string? TransactionalId { get; init; }
 
-    /// <summary>The rights that the client needs, each as the rule that would grant it. It also needs Describe on each of these resources.</summary>
+    /// <summary>
+    /// The rights that the client needs, each as the rule that would grant it. It also needs Describe on each of these
+    /// resources.
+    /// </summary>
     internal IEnumerable<AclRule> Needs =>
         new (AclResourceType Type, string? Name, AclOperation Operation)[]
         {
@@ -43,7 +46,13 @@ public sealed record AccessFix(AclRule Rule)
 }
 
 /// <param name="Summary">The response in one sentence.</param>
-/// <param name="Fixes">All of them together let the client in. Empty where it is allowed, or where no rule should let it in.</param>
+/// <param name="Fixes">
+/// All of them together let the client in. Empty where it is allowed, or where no rule should let it in.
+/// </param>
 /// <param name="Notes">What else could change the response.</param>
 public sealed record AccessResult(
-    bool IsAllowed, string Summary, IReadOnlyList<AccessCheck> Checks, IReadOnlyList<AccessFix> Fixes, IReadOnlyList<string> Notes);
+    bool IsAllowed,
+    string Summary,
+    IReadOnlyList<AccessCheck> Checks,
+    IReadOnlyList<AccessFix> Fixes,
+    IReadOnlyList<string> Notes);

@@ -5,16 +5,29 @@ using static Milena.Client.AclOperation;
 namespace Milena.Operations.Access;
 
 /// <summary>A set of rights under one of Confluent's names. The cluster has it as ordinary access rules.</summary>
-/// <param name="IsForCluster">Whether the role covers all resources of the cluster. Otherwise it is granted on named ones.</param>
-/// <param name="Rights">Without Describe and DescribeConfigs where another operation implies them, so that roles share few rules.</param>
-public sealed record Role(string Name, string Summary, bool IsForCluster, IReadOnlyDictionary<AclResourceType, AclOperation[]> Rights)
+/// <param name="IsForCluster">
+/// Whether the role covers all resources of the cluster. Otherwise it is granted on named ones.
+/// </param>
+/// <param name="Rights">
+/// Without Describe and DescribeConfigs where another operation implies them, so that roles share few rules.
+/// </param>
+public sealed record Role(
+    string Name, string Summary, bool IsForCluster, IReadOnlyDictionary<AclResourceType, AclOperation[]> Rights)
 {
-    private static readonly AccessScope Everything = new() { Topics = ["*"], Groups = ["*"], TransactionalIds = ["*"], IncludesCluster = true };
+    private static readonly AccessScope Everything = new()
+    {
+        Topics = ["*"],
+        Groups = ["*"],
+        TransactionalIds = ["*"],
+        IncludesCluster = true,
+    };
 
     /// <summary>The wider roles first.</summary>
     public static IReadOnlyList<Role> Predefined { get; } =
     [
-        DefineRole("SystemAdmin", "do everything", isForCluster: true, topic: [All], group: [All], transaction: [All], cluster: [All]),
+        DefineRole(
+            "SystemAdmin", "do everything", isForCluster: true, topic: [All], group: [All], transaction: [All],
+            cluster: [All]),
         DefineRole(
             "ClusterAdmin",
             "manage topics, groups, brokers, users and ACLs",
@@ -31,7 +44,9 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
             group: [Describe, DescribeConfigs],
             transaction: [Describe],
             cluster: [Describe, DescribeConfigs]),
-        DefineRole("ResourceOwner", "do everything with its resources", isForCluster: false, topic: [All], group: [All], transaction: [All], cluster: []),
+        DefineRole(
+            "ResourceOwner", "do everything with its resources", isForCluster: false, topic: [All], group: [All],
+            transaction: [All], cluster: []),
         DefineRole(
             "DeveloperManage",
             "create and delete, without reading or writing",
@@ -40,8 +55,12 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
             group: [Delete],
             transaction: [Describe],
             cluster: [Create, DescribeConfigs]),
-        DefineRole("DeveloperWrite", "produce", isForCluster: false, topic: [Write], group: [], transaction: [Write], cluster: [IdempotentWrite]),
-        DefineRole("DeveloperRead", "consume", isForCluster: false, topic: [Read], group: [Read], transaction: [Describe], cluster: []),
+        DefineRole(
+            "DeveloperWrite", "produce", isForCluster: false, topic: [Write], group: [], transaction: [Write],
+            cluster: [IdempotentWrite]),
+        DefineRole(
+            "DeveloperRead", "consume", isForCluster: false, topic: [Read], group: [Read], transaction: [Describe],
+            cluster: []),
     ];
 
     /// <exception cref="FormatException">There is no such role.</exception>
@@ -64,17 +83,20 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
         var resources = effectiveScope.Resources.ToList();
         if (resources.Count == 0 || resources.Exists(resource => !Rights.ContainsKey(resource.Type)))
         {
-            throw new FormatException($"{Name} is granted on resources of these kinds: {string.Join(", ", Rights.Keys.Select(RuleText.WordOf))}.");
+            throw new FormatException(
+                $"{Name} is granted on resources of these kinds: {string.Join(", ", Rights.Keys.Select(RuleText.WordOf))}.");
         }
 
         var principal = AccessGrant.PrincipalOf(user);
-        return [.. resources.SelectMany(resource => RulesOn(new(resource.Type, resource.Name, principal, All, Pattern: resource.Pattern)))
+        return [.. resources.SelectMany(
+            resource => RulesOn(new(resource.Type, resource.Name, principal, All, Pattern: resource.Pattern)))
             .Distinct()];
     }
 
     /// <summary>The role's rules for the principal and the resource of another rule.</summary>
     internal IEnumerable<AclRule> RulesOn(AclRule example) =>
-        (Rights.GetValueOrDefault(example.ResourceType) ?? []).Select(operation => example with { Operation = operation });
+        (Rights.GetValueOrDefault(example.ResourceType) ?? [])
+            .Select(operation => example with { Operation = operation });
 
     private static Role DefineRole(
         string name, string summary, bool isForCluster,

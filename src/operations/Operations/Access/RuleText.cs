@@ -41,10 +41,14 @@ public static class RuleText
         $"milena acl delete --user {QuoteForShell(UserOf(rule.Principal))} {FormatResourceOptions(rule)}{(rule.Pattern == AclPattern.Literal ? " --literal" : "")} "
         + $"--only {WordOf(rule.Permission)} --operation {AccessGrant.WordOf(rule.Operation)} --host {QuoteForShell(rule.Host)}";
 
-    /// <summary>A principal as users type it: without <c>User:</c>, where <see cref="AccessGrant.PrincipalOf"/> adds that again.</summary>
+    /// <summary>
+    /// A principal as users type it: without <c>User:</c>, where <see cref="AccessGrant.PrincipalOf"/> adds that again.
+    /// </summary>
     public static string UserOf(string principal) => principal.Split(':') is ["User", var name] ? name : principal;
 
-    /// <summary>Says where a valid rule most likely does not mean what its author meant. Brokers accept such a rule silently.</summary>
+    /// <summary>
+    /// Says where a valid rule most likely does not mean what its author meant. Brokers accept such a rule silently.
+    /// </summary>
     /// <param name="prefixed">How the user asks for a prefix, such as <c>--prefixed</c>.</param>
     public static IEnumerable<string> WarningsFor(AclRule rule, string prefixed)
     {
@@ -79,7 +83,8 @@ public static class RuleText
     }
 
     /// <summary>Brokers compare hosts as text, so a short form of IPv4 such as <c>10.1</c> does not count.</summary>
-    internal static bool IsAddress(string host) => IPAddress.TryParse(host, out var address) && (host.Contains(':') || address.ToString() == host);
+    internal static bool IsAddress(string host) =>
+        IPAddress.TryParse(host, out var address) && (host.Contains(':') || address.ToString() == host);
 
     private static string DescribeLiteralStar(AclRule rule, string prefixed)
     {
@@ -97,14 +102,16 @@ public static class RuleText
             return problem + $"For all {type}s that begin with '{start}', write '{start}' with {prefixed}.";
         }
 
-        return problem + $"ACLs are for a whole name, for the beginning of names ({prefixed}), or with * alone for all.";
+        return problem
+            + $"ACLs are for a whole name, for the beginning of names ({prefixed}), or with * alone for all.";
     }
 
     /// <returns><c>User:alice</c> for <c>user:alice</c>; null unless the principal's type has the wrong case.</returns>
     private static string? CorrectTypeCase(string principal)
     {
         var type = principal.Split(':')[0];
-        var correctType = Array.Find(["User", "Group"], known => known != type && known.Equals(type, StringComparison.OrdinalIgnoreCase));
+        var correctType = Array.Find(
+            ["User", "Group"], known => known != type && known.Equals(type, StringComparison.OrdinalIgnoreCase));
         return correctType is null ? null : correctType + principal[type.Length..];
     }
 

@@ -6,8 +6,8 @@ namespace Milena.Operations.Clusters;
 
 /// <summary>Surveys a cluster periodically, to compute rates and the throughput of the last hour.</summary>
 /// <remarks>
-/// Memory is bounded: three surveys and a limited number of totals. The slower a survey is, the less often it runs: surveys take about 1/500 of the
-/// time, and 1/20 while pages request them.
+/// Memory is bounded: three surveys and a limited number of totals. The slower a survey is, the less often it runs:
+/// surveys take about 1/500 of the time, and 1/20 while pages request them.
 /// </remarks>
 public sealed class ClusterHistory : IAsyncDisposable
 {
@@ -38,10 +38,14 @@ public sealed class ClusterHistory : IAsyncDisposable
     private volatile bool _isChanged;
 
     public ClusterHistory(AdminClient admin, TimeProvider? time = null)
-        : this(new ClusterScanner(admin, new HealthReader(admin), time ?? TimeProvider.System).TakeAsync, time ?? TimeProvider.System)
+        : this(
+            new ClusterScanner(admin, new HealthReader(admin), time ?? TimeProvider.System).TakeAsync,
+            time ?? TimeProvider.System)
     {
         // After a failure, the next page that asks runs its own survey, and so gets the error.
-        _surveyLoop = SupervisedLoop.Restarts((_, _) => _isChanged = true).WithBackoff(Step, Step, _time).RunAsync(SurveyPeriodicallyAsync, _stopping.Token);
+        _surveyLoop = SupervisedLoop.Restarts((_, _) => _isChanged = true)
+            .WithBackoff(Step, Step, _time)
+            .RunAsync(SurveyPeriodicallyAsync, _stopping.Token);
     }
 
     /// <summary>A history that surveys only when it is asked to.</summary>
@@ -61,7 +65,9 @@ public sealed class ClusterHistory : IAsyncDisposable
     /// <summary>How long a survey is reused for later requests.</summary>
     internal TimeSpan Freshness => Clamp(_cost * 20, TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1));
 
-    /// <summary>Returns a survey that is at most a few seconds old, or older if the cluster is slow to survey.</summary>
+    /// <summary>
+    /// Returns a survey that is at most a few seconds old, or older if the cluster is slow to survey.
+    /// </summary>
     /// <exception cref="ClientException">The cluster refuses, or does not respond.</exception>
     public async Task<ClusterSnapshot> SurveyAsync(CancellationToken cancellation = default)
     {
@@ -99,8 +105,8 @@ public sealed class ClusterHistory : IAsyncDisposable
     public void Changed() => _isChanged = true;
 
     /// <summary>
-    /// The write throughput of the last hour in equal steps, oldest first. Covers less while the history is shorter, and is empty
-    /// until there are two surveys.
+    /// The write throughput of the last hour in equal steps, oldest first. Covers less while the history is shorter,
+    /// and is empty until there are two surveys.
     /// </summary>
     public IReadOnlyList<Throughput> LastHour(int steps = 60)
     {
@@ -118,7 +124,11 @@ public sealed class ClusterHistory : IAsyncDisposable
         var until = totals[^1].Until;
         var from = totals[0].From > until - Length ? totals[0].From : until - Length;
         var step = (until - from) / steps;
-        return [.. Enumerable.Range(0, steps).Select(at => Throughput.Of(totals, from + (step * at), from + (step * (at + 1))))];
+        return
+        [
+            .. Enumerable.Range(0, steps)
+                .Select(at => Throughput.Of(totals, from + (step * at), from + (step * (at + 1)))),
+        ];
     }
 
     public async ValueTask DisposeAsync()
@@ -138,7 +148,9 @@ public sealed class ClusterHistory : IAsyncDisposable
         return time > max ? max : time;
     }
 
-    /// <summary>Moves the history by as much as the wall clock was set, so that rates are over the time that has really passed.</summary>
+    /// <summary>
+    /// Moves the history by as much as the wall clock was set, so that rates are over the time that has really passed.
+    /// </summary>
     private void FollowWallClock()
     {
         var step = _clock.WallClockLead - _wallClockLead;
@@ -157,7 +169,8 @@ public sealed class ClusterHistory : IAsyncDisposable
 
         lock (_totals)
         {
-            var moved = _totals.Select(total => total with { From = total.From + step, Until = total.Until + step }).ToList();
+            var moved = _totals.Select(total => total with { From = total.From + step, Until = total.Until + step })
+                .ToList();
             _totals.Clear();
             moved.ForEach(_totals.Enqueue);
         }

@@ -15,21 +15,38 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         var health = new ClusterHealth(facts);
         var sizes = facts.PartitionSizes();
         var numbers = await Numbers.RequestAsync(admin, facts, cancellation).ConfigureAwait(false);
-        var hasNumbers = numbers is { First: not null, End: not null } && !facts.Brokers.Any(broker => broker.IsSilent || broker.IsCutOff);
-        var fallbackTopics = hasNumbers ? [] : (before?.Topics ?? []).DistinctBy(topic => topic.Id).ToDictionary(topic => topic.Id);
+        var hasNumbers = numbers is { First: not null, End: not null }
+            && !facts.Brokers.Any(broker => broker.IsSilent || broker.IsCutOff);
+        var fallbackTopics = hasNumbers
+            ? []
+            : (before?.Topics ?? []).DistinctBy(topic => topic.Id).ToDictionary(topic => topic.Id);
         var topics = facts.Topics.Select(topic => topic.Topic)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)
-            .Select(topic => CreateTopicState(topic, numbers, sizes, fallbackTopics.GetValueOrDefault(topic.Id)) with { Health = health.OfTopic(topic.Name) });
-        return new(time.GetUtcNow(), facts.Cluster.Id, facts.Cluster.Controller, CreateBrokerStates(health), [.. topics], hasNumbers) { Health = health };
+            .Select(
+                topic => CreateTopicState(topic, numbers, sizes, fallbackTopics.GetValueOrDefault(topic.Id)) with
+                {
+                    Health = health.OfTopic(topic.Name),
+                });
+        return new(
+            time.GetUtcNow(),
+            facts.Cluster.Id,
+            facts.Cluster.Controller,
+            CreateBrokerStates(health),
+            [.. topics],
+            hasNumbers)
+        { Health = health };
     }
 
-    private static TopicState CreateTopicState(TopicDescription topic, Numbers numbers, Dictionary<TopicPartition, long?> sizes, TopicState? before)
+    private static TopicState CreateTopicState(
+        TopicDescription topic, Numbers numbers, Dictionary<TopicPartition, long?> sizes, TopicState? before)
     {
         var partitionNumbers = new PartitionNumbers[topic.Partitions.Count];
         foreach (var (index, partition) in topic.Partitions.Index())
         {
             var id = new TopicPartition(topic.Name, partition.Partition);
-            var previous = before is not null && index < before.Partitions ? before.Numbers[index] : PartitionNumbers.Unknown;
+            var previous = before is not null && index < before.Partitions
+                ? before.Numbers[index]
+                : PartitionNumbers.Unknown;
             partitionNumbers[index] = new PartitionNumbers(
                 partition.Leader ?? -1,
                 numbers.First?.GetValueOrDefault(id)?.Offset ?? previous.First,
@@ -43,7 +60,8 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
             IsInternal: topic.IsInternal || InternalTopics.Contains(topic.Name),
             Replicas: topic.Partitions.Select(partition => partition.Replicas.Count).DefaultIfEmpty().Max(),
             WithoutLeader: topic.Partitions.Count(partition => partition.Leader is null),
-            UnderReplicated: topic.Partitions.Count(partition => partition.InSyncReplicas.Count < partition.Replicas.Count))
+            UnderReplicated: topic.Partitions.Count(
+                partition => partition.InSyncReplicas.Count < partition.Replicas.Count))
         {
             Numbers = partitionNumbers,
         };

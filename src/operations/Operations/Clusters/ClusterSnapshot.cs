@@ -5,9 +5,16 @@ namespace Milena.Operations.Clusters;
 
 /// <summary>What all brokers and topics of a cluster looked like at one moment.</summary>
 /// <param name="Topics">In the order of their names.</param>
-/// <param name="HasNumbers">Whether all brokers reported offsets and sizes in time. If not, those of the previous survey are used.</param>
+/// <param name="HasNumbers">
+/// Whether all brokers reported offsets and sizes in time. If not, those of the previous survey are used.
+/// </param>
 public sealed record ClusterSnapshot(
-    DateTimeOffset At, string? ClusterId, int? Controller, IReadOnlyList<BrokerState> Brokers, IReadOnlyList<TopicState> Topics, bool HasNumbers)
+    DateTimeOffset At,
+    string? ClusterId,
+    int? Controller,
+    IReadOnlyList<BrokerState> Brokers,
+    IReadOnlyList<TopicState> Topics,
+    bool HasNumbers)
 {
     public ClusterHealth Health { get; init; } = new(new Facts());
 
@@ -29,7 +36,8 @@ public sealed record ClusterSnapshot(
                 if (numbers.Leader == broker)
                 {
                     var records = Math.Max(0, numbers.End - Math.Max(0, numbers.First));
-                    yield return new LedPartition(new TopicPartition(topic.Name, partition), records, Math.Max(0, numbers.Bytes));
+                    yield return new LedPartition(
+                        new TopicPartition(topic.Name, partition), records, Math.Max(0, numbers.Bytes));
                 }
             }
         }
@@ -42,8 +50,9 @@ public sealed record ClusterSnapshot(
     public double? BytesPerSecond => IsMeasured ? Topics.Sum(topic => topic.BytesPerSecond) : null;
 
     /// <summary>
-    /// Whether the rates of the topics add up to that of the cluster. They do not if more records lie in partitions that the earlier survey did
-    /// not know than were counted in the others, as after the survey of a node that has just started.
+    /// Whether the rates of the topics add up to that of the cluster. They do not if more records lie in partitions
+    /// that the earlier survey did not know than were counted in the others, as after the survey of a node that has
+    /// just started.
     /// </summary>
     internal bool IsMeasured { get; private init; }
 
@@ -52,7 +61,8 @@ public sealed record ClusterSnapshot(
     {
         var previousTopics = before.Topics.ToDictionary(topic => topic.Name);
         var elapsed = At - before.At;
-        List<TopicState> topicsWithRates = [.. Topics.Select(topic => topic.Since(previousTopics.GetValueOrDefault(topic.Name), elapsed))];
+        List<TopicState> topicsWithRates =
+            [.. Topics.Select(topic => topic.Since(previousTopics.GetValueOrDefault(topic.Name), elapsed))];
         var uncounted = Topics.Sum(topic => topic.RecordsUnknownTo(previousTopics.GetValueOrDefault(topic.Name)));
         var counted = topicsWithRates.Sum(topic => topic.RecordsPerSecond ?? 0) * elapsed.TotalSeconds;
         return this with { Topics = topicsWithRates, IsMeasured = elapsed > TimeSpan.Zero && uncounted <= counted };
@@ -63,20 +73,28 @@ public sealed record ClusterSnapshot(
 /// <param name="Replicas">How many partitions it has a copy of.</param>
 /// <param name="InSync">How many of these replicas are in sync.</param>
 /// <param name="Bytes">The size of its logs; null if the broker did not report it.</param>
-public sealed record BrokerState(int Id, string Host, int Port, string? Rack, int Leads, int Replicas, int InSync, long? Bytes, HealthState Health);
+public sealed record BrokerState(
+    int Id, string Host, int Port, string? Rack, int Leads, int Replicas, int InSync, long? Bytes, HealthState Health);
 
-/// <param name="IsInternal">Whether programs keep their own state in it: brokers, the schema registry, connectors.</param>
+/// <param name="IsInternal">
+/// Whether programs keep their own state in it: brokers, the schema registry, connectors.
+/// </param>
 /// <param name="Replicas">The replication factor.</param>
-public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Replicas, int WithoutLeader, int UnderReplicated)
+public sealed record TopicState(
+    string Name, Guid Id, bool IsInternal, int Replicas, int WithoutLeader, int UnderReplicated)
 {
-    /// <summary>For each partition: the leader, the first offset, the end, and the size of one copy; -1 where it is not known.</summary>
+    /// <summary>
+    /// For each partition: the leader, the first offset, the end, and the size of one copy; -1 where it is not known.
+    /// </summary>
     internal PartitionNumbers[] Numbers { get; init; } = [];
 
     public HealthState Health { get; init; } = HealthState.Unknown;
 
     public int Partitions => Numbers.Length;
 
-    /// <summary>The number of offsets between log start and log end. A compacted topic has fewer records than that.</summary>
+    /// <summary>
+    /// The number of offsets between log start and log end. A compacted topic has fewer records than that.
+    /// </summary>
     public long Records => Numbers.Sum(number => number.First < 0 || number.End < 0 ? 0 : number.End - number.First);
 
     /// <summary>The size of one copy of each partition.</summary>
@@ -88,7 +106,9 @@ public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Repli
     /// <summary>How much the partitions grew; what was deleted meanwhile counts as nothing written.</summary>
     public double? BytesPerSecond { get; private init; }
 
-    /// <summary>The records in the partitions whose ends an earlier survey lacks: they were new, or had no leader.</summary>
+    /// <summary>
+    /// The records in the partitions whose ends an earlier survey lacks: they were new, or had no leader.
+    /// </summary>
     internal long RecordsUnknownTo(TopicState? before)
     {
         var previous = before?.Id == Id ? before.Numbers : [];
@@ -118,7 +138,11 @@ public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Repli
             bytes += MeasureGrowth(previous.Bytes, current.Bytes);
         }
 
-        return this with { RecordsPerSecond = records / passed.TotalSeconds, BytesPerSecond = bytes / passed.TotalSeconds };
+        return this with
+        {
+            RecordsPerSecond = records / passed.TotalSeconds,
+            BytesPerSecond = bytes / passed.TotalSeconds,
+        };
     }
 
     private static long MeasureGrowth(long previous, long current)

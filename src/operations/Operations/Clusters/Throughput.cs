@@ -27,4 +27,5 @@ public readonly record struct Throughput(DateTimeOffset From, double RecordsPerS
 }
 
 /// <summary>The rates between two surveys.</summary>
-internal readonly record struct Total(DateTimeOffset From, DateTimeOffset Until, double RecordsPerSecond, double BytesPerSecond);
+internal readonly record struct Total(
+    DateTimeOffset From, DateTimeOffset Until, double RecordsPerSecond, double BytesPerSecond);

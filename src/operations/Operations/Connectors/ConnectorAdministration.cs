@@ -7,29 +7,39 @@ namespace Milena.Operations.Connectors;
 
 /// <summary>Manages the connectors of a worker through the REST API of Kafka Connect.</summary>
 /// <remarks>
-/// All calls throw a <see cref="ServiceException"/> when the worker refuses, and an <see cref="HttpRequestException"/> when it does not respond.
+/// All calls throw a <see cref="ServiceException"/> when the worker refuses, and an <see cref="HttpRequestException"/>
+/// when it does not respond.
 /// </remarks>
 public sealed class ConnectorAdministration(HttpClient http, Uri worker)
 {
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Readable = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly JsonService _service = new(http, worker, "The worker for connectors", "application/json");
 
     /// <summary>All connectors, by name.</summary>
     public async Task<IReadOnlyList<ConnectorStatus>> ListAsync(CancellationToken cancellation = default)
     {
-        var all = await _service.GetAsync("connectors?expand=status&expand=info&rates=true", cancellation).ConfigureAwait(false) as JsonObject ?? [];
+        var all = await _service.GetAsync("connectors?expand=status&expand=info&rates=true", cancellation)
+            .ConfigureAwait(false)
+            as JsonObject
+            ?? [];
         return
         [
-            .. all.Select(pair => ConnectorStatus.Of(pair.Value!["status"]!, ParseSettings(pair.Value["info"]?["config"])))
+            .. all.Select(
+                pair => ConnectorStatus.Of(pair.Value!["status"]!, ParseSettings(pair.Value["info"]?["config"])))
                 .OrderBy(status => status.Name, StringComparer.Ordinal)
         ];
     }
 
     public async Task<ConnectorDetails> GetAsync(string name, CancellationToken cancellation = default)
     {
-        var settings = ParseSettings(await _service.GetAsync(GetConnectorPath(name, "config"), cancellation).ConfigureAwait(false));
-        var status = await _service.GetAsync(GetConnectorPath(name, "status?rates=true"), cancellation).ConfigureAwait(false);
+        var settings = ParseSettings(
+            await _service.GetAsync(GetConnectorPath(name, "config"), cancellation).ConfigureAwait(false));
+        var status =
+            await _service.GetAsync(GetConnectorPath(name, "status?rates=true"), cancellation).ConfigureAwait(false);
         var topics = await ListTopicsAsync(name, cancellation).ConfigureAwait(false);
         return new ConnectorDetails(ConnectorStatus.Of(status!, settings), settings, topics);
     }
@@ -39,7 +49,8 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         CreateAsync(settings, initialState: null, cancellation);
 
     /// <param name="initialState">RUNNING, PAUSED or STOPPED; null lets the connector run.</param>
-    public Task CreateAsync(IReadOnlyDictionary<string, string?> settings, string? initialState, CancellationToken cancellation)
+    public Task CreateAsync(
+        IReadOnlyDictionary<string, string?> settings, string? initialState, CancellationToken cancellation)
     {
         var body = new JsonObject { ["name"] = settings.GetValueOrDefault("name"), ["config"] = ToJson(settings) };
         if (initialState is not null)
@@ -51,7 +62,8 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     }
 
     /// <summary>Replaces all settings of a connector, which restarts with them.</summary>
-    public Task ChangeAsync(string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default) =>
+    public Task ChangeAsync(
+        string name, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default) =>
         _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "config"), ToJson(settings), cancellation);
 
     public Task PauseAsync(string name, CancellationToken cancellation = default) =>
@@ -71,7 +83,9 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         return _service.SendAsync(HttpMethod.Post, GetConnectorPath(name, action), null, cancellation);
     }
 
-    /// <summary>Deletes a connector. Its offsets are kept: a new connector of the same name continues from them.</summary>
+    /// <summary>
+    /// Deletes a connector. Its offsets are kept: a new connector of the same name continues from them.
+    /// </summary>
     public Task DeleteAsync(string name, CancellationToken cancellation = default) =>
         _service.SendAsync(HttpMethod.Delete, GetConnectorPath(name, null), null, cancellation);
 
@@ -83,22 +97,38 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     }
 
     /// <summary>The offsets that a connector has stored, by partition.</summary>
-    public async Task<IReadOnlyList<ConnectorOffset>> ListOffsetsAsync(string name, CancellationToken cancellation = default)
+    public async Task<IReadOnlyList<ConnectorOffset>> ListOffsetsAsync(
+        string name, CancellationToken cancellation = default)
     {
         var response = await _service.GetAsync(GetConnectorPath(name, "offsets"), cancellation).ConfigureAwait(false);
         var offsets = (response?["offsets"] as JsonArray ?? [])
-            .Select(node => new ConnectorOffset(FormatValue(node!["partition"]) ?? "null", FormatValue(node["offset"]) ?? "null"));
-        return [.. offsets.OrderBy(offset => offset.Partition.Length).ThenBy(offset => offset.Partition, StringComparer.Ordinal)];
+            .Select(
+                node => new ConnectorOffset(
+                    FormatValue(node!["partition"]) ?? "null", FormatValue(node["offset"]) ?? "null"));
+        return
+        [
+            .. offsets.OrderBy(offset => offset.Partition.Length)
+                .ThenBy(offset => offset.Partition, StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>Sets offsets of a stopped connector. Its other offsets stay.</summary>
     /// <exception cref="FormatException">An offset is no JSON object, or an empty one.</exception>
-    public Task MoveOffsetsAsync(string name, IEnumerable<ConnectorOffset> offsets, CancellationToken cancellation = default)
+    public Task MoveOffsetsAsync(
+        string name, IEnumerable<ConnectorOffset> offsets, CancellationToken cancellation = default)
     {
         var changes =
-            offsets.Select(offset => new JsonObject { ["partition"] = JsonNode.Parse(offset.Partition), ["offset"] = ParseOffset(offset.Offset) });
+            offsets.Select(
+                offset => new JsonObject
+                {
+                    ["partition"] = JsonNode.Parse(offset.Partition),
+                    ["offset"] = ParseOffset(offset.Offset),
+                });
         return _service.SendAsync(
-            HttpMethod.Patch, GetConnectorPath(name, "offsets"), new JsonObject { ["offsets"] = new JsonArray([.. changes]) }, cancellation);
+            HttpMethod.Patch,
+            GetConnectorPath(name, "offsets"),
+            new JsonObject { ["offsets"] = new JsonArray([.. changes]) },
+            cancellation);
     }
 
     /// <summary>Deletes all offsets of a stopped connector, which then begins as a new one does.</summary>
@@ -133,26 +163,43 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     public async Task<ConnectorForm> CheckAsync(
         string plugin, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default)
     {
-        var response = await _service.SendAsync(HttpMethod.Put, $"connector-plugins/{Encode(plugin)}/config/validate", ToJson(settings), cancellation)
+        var response = await _service.SendAsync(
+            HttpMethod.Put, $"connector-plugins/{Encode(plugin)}/config/validate", ToJson(settings), cancellation)
             .ConfigureAwait(false);
-        return new ConnectorForm([.. (response?["configs"] as JsonArray ?? []).Select(config => ParseField(config!["definition"]!, config["value"]!))])
+        return new ConnectorForm(
+        [
+            .. (response?["configs"] as JsonArray ?? [])
+                .Select(config => ParseField(config!["definition"]!, config["value"]!)),
+        ])
         {
             Warnings = [.. (response?["warnings"] as JsonArray ?? []).Select(warning => $"{warning?["message"]}")],
         };
     }
 
-    /// <summary>Runs a source until it has given some records. Nothing is stored. Kafka's own workers cannot do this.</summary>
+    /// <summary>
+    /// Runs a source until it has given some records. Nothing is stored. Kafka's own workers cannot do this.
+    /// </summary>
     public async Task<SourcePreview> PreviewAsync(
-        string plugin, IReadOnlyDictionary<string, string?> settings, int count = 10, CancellationToken cancellation = default)
+        string plugin,
+        IReadOnlyDictionary<string, string?> settings,
+        int count = 10,
+        CancellationToken cancellation = default)
     {
         var response = await _service.SendAsync(
-            HttpMethod.Post, $"connector-plugins/{Encode(plugin)}/preview?count={count}", ToJson(settings), cancellation).ConfigureAwait(false);
+            HttpMethod.Post,
+            $"connector-plugins/{Encode(plugin)}/preview?count={count}",
+            ToJson(settings),
+            cancellation).ConfigureAwait(false);
         var records = (response?["records"] as JsonArray ?? [])
-            .Select(record => new SourcePreviewRecord((string)record!["topic"]!, FormatValue(record["key"]), FormatValue(record["value"])));
+            .Select(
+                record => new SourcePreviewRecord(
+                    (string)record!["topic"]!, FormatValue(record["key"]), FormatValue(record["value"])));
         return new SourcePreview([.. records], [.. ReadStrings(response?["notes"])]);
     }
 
-    /// <summary>Lists the worker's plug-in packages and, on request, those in feeds. Kafka's own workers do not support this.</summary>
+    /// <summary>
+    /// Lists the worker's plug-in packages and, on request, those in feeds. Kafka's own workers do not support this.
+    /// </summary>
     public async Task<PluginPackages> ListPackagesAsync(bool withFeeds, CancellationToken cancellation = default)
     {
         var feeds = withFeeds ? "true" : "false";
@@ -161,7 +208,8 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     }
 
     /// <summary>Installs a package from the worker's feeds on all nodes, beside its other versions.</summary>
-    public async Task<PluginPackageInfo> InstallPackageAsync(string id, string version, CancellationToken cancellation = default)
+    public async Task<PluginPackageInfo> InstallPackageAsync(
+        string id, string version, CancellationToken cancellation = default)
     {
         var path = PluginPackages.PathOf(id, version);
         var response = await _service.SendAsync(HttpMethod.Put, path, null, cancellation).ConfigureAwait(false);
@@ -221,9 +269,12 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
 
     /// <summary>Returns strings unquoted, and other values as JSON.</summary>
     private static string? FormatValue(JsonNode? value) =>
-        value is JsonValue text && text.TryGetValue<string>(out var unquoted) ? unquoted : value?.ToJsonString(Readable);
+        value is JsonValue text && text.TryGetValue<string>(out var unquoted)
+            ? unquoted
+            : value?.ToJsonString(Readable);
 
-    private static IEnumerable<string> ReadStrings(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
+    private static IEnumerable<string> ReadStrings(JsonNode? array) =>
+        (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 
     private static string GetConnectorPath(string name, string? rest)
     {

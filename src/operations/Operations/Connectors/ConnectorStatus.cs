@@ -25,7 +25,9 @@ public enum Condition
 }
 
 /// <summary>What holds up a connector or task that runs. Kafka's workers do not report it.</summary>
-/// <param name="HasFailed">Whether it has just restarted after a failure, and may fail again. The reason is that failure's trace.</param>
+/// <param name="HasFailed">
+/// Whether it has just restarted after a failure, and may fail again. The reason is that failure's trace.
+/// </param>
 public sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFailed = false);
 
 /// <summary>The state of a connector or of one of its tasks.</summary>
@@ -33,14 +35,17 @@ public sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFaile
 /// <param name="Worker">The worker that runs it; empty if there is none.</param>
 /// <param name="Trace">The failure as the worker logged it; null if it has not failed.</param>
 /// <param name="Notes">What the plug-in says about its work.</param>
-public sealed record JobState(string Name, string Worker, string? Trace, IReadOnlyDictionary<string, string> Notes, Retrying? Retrying = null)
+public sealed record JobState(
+    string Name, string Worker, string? Trace, IReadOnlyDictionary<string, string> Notes, Retrying? Retrying = null)
 {
     public const string Failed = "FAILED";
 
     /// <summary>The records that it has dropped; null for none, and from Kafka's workers.</summary>
     public DropReport? Dropped { get; init; }
 
-    /// <summary>What a task has read within the last minute; null until it is measured, and from Kafka's workers.</summary>
+    /// <summary>
+    /// What a task has read within the last minute; null until it is measured, and from Kafka's workers.
+    /// </summary>
     public double? RecordsPerSecond { get; init; }
 
     /// <summary>Why the worker cannot confirm the state; null if it can, and from Kafka's workers.</summary>
@@ -107,7 +112,8 @@ public sealed record JobState(string Name, string Worker, string? Trace, IReadOn
 /// <param name="Kind">source or sink; unknown where the worker lacks its class.</param>
 /// <param name="Class">As the settings name it.</param>
 /// <param name="Tasks">By their numbers, from 0 on.</param>
-public sealed record ConnectorStatus(string Name, string Kind, string Class, JobState State, IReadOnlyList<JobState> Tasks)
+public sealed record ConnectorStatus(
+    string Name, string Kind, string Class, JobState State, IReadOnlyList<JobState> Tasks)
 {
     /// <summary>The consumer group that its tasks read in; null for a source.</summary>
     public string? Group { get; init; }
@@ -115,7 +121,10 @@ public sealed record ConnectorStatus(string Name, string Kind, string Class, Job
     /// <summary>Whether it, or one of its tasks, has failed.</summary>
     public bool IsFailed => Condition == Condition.Failed;
 
-    /// <summary>The worst condition of the connector and its tasks. A connector that a user has paused or stopped needs no tasks that run.</summary>
+    /// <summary>
+    /// The worst condition of the connector and its tasks. A connector that a user has paused or stopped needs no tasks
+    /// that run.
+    /// </summary>
     public Condition Condition => (State.Condition, Worst.Condition) switch
     {
         (_, Condition.Failed) => Condition.Failed,
@@ -135,7 +144,9 @@ public sealed record ConnectorStatus(string Name, string Kind, string Class, Job
 
     /// <summary>The sum of all tasks; null unless each has reported its rate.</summary>
     public double? RecordsPerSecond =>
-        Tasks.Count > 0 && Tasks.All(task => task.RecordsPerSecond is not null) ? Tasks.Sum(task => task.RecordsPerSecond) : null;
+        Tasks.Count > 0 && Tasks.All(task => task.RecordsPerSecond is not null)
+            ? Tasks.Sum(task => task.RecordsPerSecond)
+            : null;
 
     private JobState Worst => Tasks.Prepend(State).MinBy(job => (job.Condition, job.Retrying?.Since))!;
 
@@ -150,13 +161,20 @@ public sealed record ConnectorStatus(string Name, string Kind, string Class, Job
             kind,
             settings?.GetValueOrDefault("connector.class") ?? "",
             JobState.Of(status["connector"]!),
-            [.. (status["tasks"] as JsonArray ?? []).OrderBy(task => (int)task!["id"]!).Select(task => JobState.Of(task!))])
+            [
+                .. (status["tasks"] as JsonArray ?? [])
+                    .OrderBy(task => (int)task!["id"]!)
+                    .Select(task => JobState.Of(task!)),
+            ])
         {
-            Group = kind == "source" ? null : settings?.GetValueOrDefault("consumer.override.group.id") ?? $"connect-{name}",
+            Group = kind == "source"
+                ? null
+                : settings?.GetValueOrDefault("consumer.override.group.id") ?? $"connect-{name}",
         };
     }
 }
 
 /// <param name="Settings">As its user gave them.</param>
 /// <param name="Topics">The topics that the connector has read or written.</param>
-public sealed record ConnectorDetails(ConnectorStatus Status, IReadOnlyDictionary<string, string?> Settings, IReadOnlyList<string> Topics);
+public sealed record ConnectorDetails(
+    ConnectorStatus Status, IReadOnlyDictionary<string, string?> Settings, IReadOnlyList<string> Topics);

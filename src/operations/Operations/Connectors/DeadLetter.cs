@@ -21,4 +21,5 @@ public sealed record DeadLetter(ShownRecord Record, string? Target)
 /// <param name="Letters">The newest first.</param>
 /// <param name="Next">Where older letters begin; null if there are none.</param>
 /// <param name="Unavailable">Partitions that do not respond.</param>
-public sealed record DeadLetterPage(IReadOnlyList<DeadLetter> Letters, IReadOnlyDictionary<int, long>? Next, IReadOnlyList<int> Unavailable);
+public sealed record DeadLetterPage(
+    IReadOnlyList<DeadLetter> Letters, IReadOnlyDictionary<int, long>? Next, IReadOnlyList<int> Unavailable);

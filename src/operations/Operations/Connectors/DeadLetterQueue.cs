@@ -10,8 +10,12 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Connectors;
 
-/// <summary>Lists the records that a sink has rejected, and sends them again, both with the rights of the given client.</summary>
-/// <remarks>Any producer can write headers. So a header only chooses among the topics that the connector's settings let it read.</remarks>
+/// <summary>
+/// Lists the records that a sink has rejected, and sends them again, both with the rights of the given client.
+/// </summary>
+/// <remarks>
+/// Any producer can write headers. So a header only chooses among the topics that the connector's settings let it read.
+/// </remarks>
 public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connector, MaskRules? masks = null)
 {
     private const string Prefix = "__connect.errors.";
@@ -21,15 +25,18 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
     private readonly string[] _configuredTopics =
-        (connector.Settings.GetValueOrDefault("topics") ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        (connector.Settings.GetValueOrDefault("topics") ?? "")
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    public string Topic { get; } = TopicOf(connector) ?? throw new ArgumentException($"{connector.Status.Name} has no dead letter queue.");
+    public string Topic { get; } = TopicOf(connector)
+        ?? throw new ArgumentException($"{connector.Status.Name} has no dead letter queue.");
 
     /// <summary>
-    /// Whether masks may concern the queue or the sink's topics. Then no content is shown or sent: a cause may quote a field, and a copy in
-    /// another topic escapes its mask.
+    /// Whether masks may concern the queue or the sink's topics. Then no content is shown or sent: a cause may quote a
+    /// field, and a copy in another topic escapes its mask.
     /// </summary>
-    public bool IsMasked => masks is not null && _configuredTopics.Concat(connector.Topics).Append(Topic).Any(masks.MayConcern);
+    public bool IsMasked =>
+        masks is not null && _configuredTopics.Concat(connector.Topics).Append(Topic).Any(masks.MayConcern);
 
     /// <returns>Null if the connector has no dead letter queue.</returns>
     public static string? TopicOf(ConnectorDetails connector)
@@ -43,11 +50,16 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         return string.IsNullOrEmpty(topic) ? null : topic;
     }
 
-    /// <param name="secrets">The names of the connector's secret settings. Kafka's workers leave their values in causes.</param>
+    /// <param name="secrets">
+    /// The names of the connector's secret settings. Kafka's workers leave their values in causes.
+    /// </param>
     /// <param name="from"><see cref="DeadLetterPage.Next"/>; null for the newest letters.</param>
     /// <exception cref="ClientException">The user may not read the queue, or the cluster does not respond.</exception>
     public async Task<DeadLetterPage> ListAsync(
-        ISchemaRegistry? registry, IEnumerable<string> secrets, IReadOnlyDictionary<int, long>? from = null, CancellationToken cancellation = default)
+        ISchemaRegistry? registry,
+        IEnumerable<string> secrets,
+        IReadOnlyDictionary<int, long>? from = null,
+        CancellationToken cancellation = default)
     {
         var redactor = new Redactor();
         foreach (var name in secrets)
@@ -58,9 +70,12 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         try
         {
             var query = new RecordQuery(Topic) { From = from, MaxText = MaxText, MaxBytes = MaxPageBytes };
-            var page = await new TopicReader(client, registry, masks).SearchAsync(query, cancellation: cancellation).ConfigureAwait(false);
+            var page = await new TopicReader(client, registry, masks)
+                .SearchAsync(query, cancellation: cancellation)
+                .ConfigureAwait(false);
             var next = page.End == SearchEnd.Complete ? null : page.Next;
-            return new DeadLetterPage([.. page.Records.Select(record => ToDeadLetter(record, redactor))], next, page.Unavailable);
+            return new DeadLetterPage(
+                [.. page.Records.Select(record => ToDeadLetter(record, redactor))], next, page.Unavailable);
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
@@ -69,9 +84,16 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         }
     }
 
-    /// <summary>Writes the rejected record to its topic and partition again, with its key, value, headers and timestamp. The letter stays.</summary>
-    /// <exception cref="InvalidOperationException">The letter is gone or masked, or its target is not a topic of the connector.</exception>
-    /// <exception cref="ClientException">The user may not read the queue or write the topic, or the topic refuses the record.</exception>
+    /// <summary>
+    /// Writes the rejected record to its topic and partition again, with its key, value, headers and timestamp. The
+    /// letter stays.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// The letter is gone or masked, or its target is not a topic of the connector.
+    /// </exception>
+    /// <exception cref="ClientException">
+    /// The user may not read the queue or write the topic, or the topic refuses the record.
+    /// </exception>
     public async Task<RecordPosition> SendAgainAsync(DeadLetter letter, CancellationToken cancellation = default)
     {
         if (IsMasked)
@@ -80,15 +102,22 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         }
 
         var record = await ReadRawRecordAsync(letter.Record, cancellation).ConfigureAwait(false);
-        var (ownHeaderCount, context) = SplitHeaders([.. record.Headers.Select(header => new ShownHeader(header.Key, Encoding.UTF8.GetString(header.Value ?? [])))]);
+        var (ownHeaderCount, context) = SplitHeaders(
+        [
+            .. record.Headers.Select(
+                header => new ShownHeader(header.Key, Encoding.UTF8.GetString(header.Value ?? []))),
+        ]);
         if (FindTargetTopic(context) is not { } target || target != letter.Target)
         {
-            throw new InvalidOperationException($"The record is not known to come from a topic that {connector.Status.Name} reads.");
+            throw new InvalidOperationException(
+                $"The record is not known to come from a topic that {connector.Status.Name} reads.");
         }
 
         // This also fails for a deleted topic, which the producer would create again.
-        var partitions = (await client.Admin.DescribeTopicAsync(target, cancellation: cancellation).ConfigureAwait(false)).Partitions.Count;
-        var hasPartition = int.TryParse(context.GetValueOrDefault("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition);
+        var partitions = (await client.Admin.DescribeTopicAsync(target, cancellation: cancellation)
+            .ConfigureAwait(false)).Partitions.Count;
+        var hasPartition = int.TryParse(
+            context.GetValueOrDefault("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition);
         int? targetPartition = hasPartition && partition < partitions ? partition : null;
         return await client.Producer.SendAsync(
             target, record.Key, record.Value, [.. record.Headers.Take(ownHeaderCount)], targetPartition,
@@ -100,7 +129,8 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
     private static (int Own, Dictionary<string, string?> Context) SplitHeaders(List<ShownHeader> headers)
     {
         var contextStart = headers.FindLastIndex(header => header.Name == $"{Prefix}topic");
-        var lastOrdinaryHeader = headers.FindLastIndex(header => !header.Name.StartsWith(Prefix, StringComparison.Ordinal));
+        var lastOrdinaryHeader = headers.FindLastIndex(
+            header => !header.Name.StartsWith(Prefix, StringComparison.Ordinal));
         var ownHeaderCount = contextStart > lastOrdinaryHeader ? contextStart : headers.Count;
         var context = headers.Skip(ownHeaderCount).DistinctBy(header => header.Name);
         return (ownHeaderCount, context.ToDictionary(header => header.Name[Prefix.Length..], header => header.Value));
@@ -114,15 +144,22 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         {
             Connector = context.GetValueOrDefault("connector.name"),
             Stage = context.GetValueOrDefault("stage"),
-            Origin = origin is null ? null : (origin, context.GetValueOrDefault("partition"), context.GetValueOrDefault("offset")),
+            Origin = origin is null
+                ? null
+                : (origin, context.GetValueOrDefault("partition"), context.GetValueOrDefault("offset")),
         };
         if (IsMasked || IsOriginMasked())
         {
-            return letter with { Record = record with { Key = null, Value = null, Headers = [] }, Cause = MaskRules.Sign };
+            return letter with
+            {
+                Record = record with { Key = null, Value = null, Headers = [] },
+                Cause = MaskRules.Sign,
+            };
         }
 
         var target = record.Damage is null ? FindTargetTopic(context) : null;
-        var cause = context.GetValueOrDefault("exception.message") ?? context.GetValueOrDefault("exception.class.name") ?? record.Damage;
+        var cause = context.GetValueOrDefault("exception.message")
+            ?? context.GetValueOrDefault("exception.class.name") ?? record.Damage;
         return letter with
         {
             Record = record with { Headers = [.. record.Headers.Take(ownHeaderCount)] },
@@ -140,7 +177,9 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             return _configuredTopics is [var only] ? only : null;
         }
 
-        return context.GetValueOrDefault("connector.name") == connector.Status.Name && IsInputTopic(topic) ? topic : null;
+        return context.GetValueOrDefault("connector.name") == connector.Status.Name && IsInputTopic(topic)
+            ? topic
+            : null;
     }
 
     private bool IsInputTopic(string topic)
@@ -151,15 +190,22 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             return _configuredTopics.Contains(topic);
         }
 
-        return connector.Topics.Contains(topic) && Regex.IsMatch(topic, $"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout);
+        return connector.Topics.Contains(topic)
+            && Regex.IsMatch(topic, $"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout);
     }
 
-    private async Task<ConsumedRecord<byte[], byte[]>> ReadRawRecordAsync(ShownRecord letter, CancellationToken cancellation)
+    private async Task<ConsumedRecord<byte[], byte[]>> ReadRawRecordAsync(
+        ShownRecord letter, CancellationToken cancellation)
     {
         await using var reader = new WindowReader(client, Topic, partitions: 1);
         var window = new Dictionary<int, (long, long)> { [letter.Partition] = (letter.Offset, letter.Offset + 1) };
-        var raw = await reader.StreamAsync(window, _ => { }, cancellation).Take(1).ToListAsync(cancellation).ConfigureAwait(false);
-        if (raw is not [{ Damage: null, Record: var record }] || record.Offset != letter.Offset || letter.Topic != Topic)
+        var raw = await reader.StreamAsync(window, _ => { }, cancellation)
+            .Take(1)
+            .ToListAsync(cancellation)
+            .ConfigureAwait(false);
+        if (raw is not [{ Damage: null, Record: var record }]
+            || record.Offset != letter.Offset
+            || letter.Topic != Topic)
         {
             throw new InvalidOperationException($"The dead letter at offset {letter.Offset} is no longer in {Topic}.");
         }

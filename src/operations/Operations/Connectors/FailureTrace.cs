@@ -14,8 +14,11 @@ internal static partial class FailureTrace
         var lines = trace.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim());
         foreach (var line in lines.TakeWhile(_ => messages.Count < MaxMessages))
         {
-            // Keep only the first line and the causes, not stack frames. .NET marks a cause with an arrow, Java with "Caused by".
-            if (messages.Count == 0 || line.StartsWith("--->", StringComparison.Ordinal) || line.StartsWith("Caused by:", StringComparison.Ordinal))
+            // Keep only the first line and the causes, not stack frames. .NET marks a cause with an arrow, Java with
+            // "Caused by".
+            if (messages.Count == 0
+                || line.StartsWith("--->", StringComparison.Ordinal)
+                || line.StartsWith("Caused by:", StringComparison.Ordinal))
             {
                 messages.Add(Stage().Replace(TypeName().Replace(line, ""), "A record fails in $1: "));
             }
@@ -42,6 +45,7 @@ internal static partial class FailureTrace
     private static partial Regex Stage();
 
     /// <summary>Matches the class name of an exception, with its prefix.</summary>
-    [GeneratedRegex(@"^(?:---> |Caused by: )?(?:\(Inner Exception #\d+\) )?[\w.+`$]+(?:Exception|Error)(?: \([^)]*\))?(?:: |$)")]
+    [GeneratedRegex(
+        @"^(?:---> |Caused by: )?(?:\(Inner Exception #\d+\) )?[\w.+`$]+(?:Exception|Error)(?: \([^)]*\))?(?:: |$)")]
     private static partial Regex TypeName();
 }

@@ -9,10 +9,16 @@ namespace Milena.Operations.Connectors;
 /// <param name="InitialState">The member <c>initial_state</c>; null if there is none.</param>
 public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?> Settings, string? InitialState)
 {
-    private static readonly JsonReaderOptions Lenient = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
+    private static readonly JsonReaderOptions Lenient = new()
+    {
+        AllowTrailingCommas = true,
+        CommentHandling = JsonCommentHandling.Skip,
+    };
 
     /// <summary>Reads the settings alone, or an object with <c>name</c> and <c>config</c>.</summary>
-    /// <exception cref="FormatException">The text has no configuration. For a syntax error, the message names the line and column.</exception>
+    /// <exception cref="FormatException">
+    /// The text has no configuration. For a syntax error, the message names the line and column.
+    /// </exception>
     public static PastedConnector Parse(string text)
     {
         var root = ReadObject(text);
@@ -36,7 +42,9 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
                 throw new FormatException("The configuration has no \"connector.class\", which names the plug-in.");
             }
 
-            var initialState = isWrapped && root.TryGetProperty("initial_state", out var state) ? ToSettingValue(state) : null;
+            var initialState = isWrapped && root.TryGetProperty("initial_state", out var state)
+                ? ToSettingValue(state)
+                : null;
             return new PastedConnector(settings, initialState);
         }
         catch (InvalidOperationException e)
@@ -74,14 +82,18 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
             var end = (int)reader.BytesConsumed;
             if (MoreJson().IsMatch(Encoding.UTF8.GetString(bytes.AsSpan(end))))
             {
-                throw CreateSyntaxError(end - 1, "The configuration ends here, but more JSON follows. Check the braces, and paste one connector at a time.");
+                throw CreateSyntaxError(
+                    end - 1,
+                    "The configuration ends here, but more JSON follows. Check the braces, and paste one connector at a time.");
             }
 
             return root;
         }
         catch (JsonException e)
         {
-            var lineStart = json.Split('\n').Take((int)(e.LineNumber ?? 0)).Sum(line => Encoding.UTF8.GetByteCount(line) + 1);
+            var lineStart = json.Split('\n')
+                .Take((int)(e.LineNumber ?? 0))
+                .Sum(line => Encoding.UTF8.GetByteCount(line) + 1);
             var position = Math.Min(bytes.Length, lineStart + (int)(e.BytePositionInLine ?? 0));
             throw CreateSyntaxError(position, DescribeJsonError(e, isAtEnd: position == bytes.Length));
         }
@@ -114,12 +126,15 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
         return TextPlace.ReasonOf(error);
     }
 
-    /// <summary>Every setting is text. A list has commas between its items, and an object, such as a schema, stays JSON.</summary>
+    /// <summary>
+    /// Every setting is text. A list has commas between its items, and an object, such as a schema, stays JSON.
+    /// </summary>
     private static string? ToSettingValue(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Null => null,
         JsonValueKind.String => value.GetString(),
-        JsonValueKind.Array when value.EnumerateArray().All(item => item.ValueKind is JsonValueKind.String or JsonValueKind.Number) =>
+        JsonValueKind.Array
+            when value.EnumerateArray().All(item => item.ValueKind is JsonValueKind.String or JsonValueKind.Number) =>
             string.Join(',', value.EnumerateArray().Select(ToSettingValue)),
         _ => value.GetRawText(),
     };

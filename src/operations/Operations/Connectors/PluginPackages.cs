@@ -5,7 +5,8 @@ namespace Milena.Operations.Connectors;
 /// <summary>One version of a package with plug-ins.</summary>
 /// <param name="Kinds">source, sink, transform, converter, database.</param>
 /// <param name="State">BUILT_IN, INSTALLED or AVAILABLE.</param>
-public sealed record PluginPackageInfo(string Id, string Version, string Description, IReadOnlyList<string> Kinds, string State)
+public sealed record PluginPackageInfo(
+    string Id, string Version, string Description, IReadOnlyList<string> Kinds, string State)
 {
     /// <summary>built-in or community.</summary>
     public string Support { get; init; } = "community";
@@ -37,24 +38,39 @@ public sealed record PluginPackageInfo(string Id, string Version, string Descrip
         var version = (string)json["version"]!;
         var state = (string)json["state"]!;
         var defaultSupport = state == "BUILT_IN" ? "built-in" : "community";
-        return new((string)json["id"]!, version, (string?)json["description"] ?? "", [.. ReadItems(json["types"]).Select(kind => (string)kind!)], state)
+        return new(
+            (string)json["id"]!,
+            version,
+            (string?)json["description"] ?? "",
+            [.. ReadItems(json["types"]).Select(kind => (string)kind!)],
+            state)
         {
             Support = (string?)json["support"] ?? defaultSupport,
             Authors = (string?)json["authors"],
             License = (string?)json["license"],
             Project = ParseWebUrl((string?)json["project_url"]),
-            Classes = [.. ReadItems(json["classes"]).Select(item => new ConnectorPlugin((string)item["class"]!, (string)item["type"]!, version))],
+            Classes =
+            [
+                .. ReadItems(json["classes"])
+                    .Select(item => new ConnectorPlugin((string)item["class"]!, (string)item["type"]!, version)),
+            ],
             IsNewer = (bool?)json["newer"] ?? false,
             InstalledBy = (string?)json["installed_by"],
-            InstalledAt = (long?)json["installed_at"] is { } time ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
+            InstalledAt = (long?)json["installed_at"] is { } time
+                ? DateTimeOffset.FromUnixTimeMilliseconds(time)
+                : null,
             Nodes = [.. ReadItems(json["nodes"]).Select(item => ((int)item["id"]!, (string?)item["problem"]))],
         };
     }
 
-    /// <summary>Whether it has the kind and the support, and all words in its name, description, kinds or classes. Null stands for any.</summary>
+    /// <summary>
+    /// Whether it has the kind and the support, and all words in its name, description, kinds or classes. Null stands
+    /// for any.
+    /// </summary>
     public bool Fits(string? kind, string? support, IEnumerable<string> words)
     {
-        var text = $"{Id} {Description} {string.Join(' ', Kinds)} {string.Join(' ', Classes.Select(plugin => plugin.Class))}";
+        var text =
+            $"{Id} {Description} {string.Join(' ', Kinds)} {string.Join(' ', Classes.Select(plugin => plugin.Class))}";
         var hasKind = kind is null || Kinds.Contains(kind);
         var hasSupport = support is null || support == Support;
         return hasKind && hasSupport && words.All(word => text.Contains(word, StringComparison.OrdinalIgnoreCase));
@@ -66,7 +82,9 @@ public sealed record PluginPackageInfo(string Id, string Version, string Descrip
         Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
 }
 
-/// <param name="Problems">The errors of feeds that could not be queried, and why the node may lack packages of its cluster.</param>
+/// <param name="Problems">
+/// The errors of feeds that could not be queried, and why the node may lack packages of its cluster.
+/// </param>
 public sealed record PluginPackages(IReadOnlyList<PluginPackageInfo> Packages, IReadOnlyList<string> Problems)
 {
     /// <summary>Whether the worker shares packages with its cluster.</summary>

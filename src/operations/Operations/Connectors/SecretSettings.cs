@@ -4,25 +4,35 @@ using Milena.Settings;
 
 namespace Milena.Operations.Connectors;
 
-/// <summary>Finds the secrets among the settings that a worker has returned. It asks once for each plug-in. Not thread-safe.</summary>
+/// <summary>
+/// Finds the secrets among the settings that a worker has returned. It asks once for each plug-in. Not thread-safe.
+/// </summary>
 /// <param name="find">Gets a path of the worker; null if the worker refuses.</param>
 public sealed class SecretSettings(Func<string, CancellationToken, Task<JsonNode?>> find)
 {
     private static readonly string[] NeverSecret =
-        ["name", "connector.class", "topics", "topics.regex", "tasks.max", "key.converter", "value.converter", "header.converter"];
+        [
+            "name", "connector.class", "topics", "topics.regex", "tasks.max", "key.converter", "value.converter",
+            "header.converter",
+        ];
 
     private readonly Dictionary<string, List<string>?> _passwords = [];
 
     /// <summary>The names of the settings that are not to be shown.</summary>
-    public async Task<HashSet<string>> FindHiddenAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default)
+    public async Task<HashSet<string>> FindHiddenAsync(
+        IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation = default)
     {
-        var declared = await FindDeclaredAsync(settings, cancellation).ConfigureAwait(false) ?? [.. settings.Keys.Except(NeverSecret)];
+        var declared = await FindDeclaredAsync(settings, cancellation).ConfigureAwait(false)
+            ?? [.. settings.Keys.Except(NeverSecret)];
         return [.. settings.Keys.Where(name => Redactor.IsSecret(name, settings[name], declared.Contains(name)))];
     }
 
-    /// <summary>The settings that the connector, its converters, transforms and predicates define as passwords.</summary>
+    /// <summary>
+    /// The settings that the connector, its converters, transforms and predicates define as passwords.
+    /// </summary>
     /// <returns>Null if the worker does not describe the connector, so that any setting may be one.</returns>
-    public async Task<HashSet<string>?> FindDeclaredAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
+    public async Task<HashSet<string>?> FindDeclaredAsync(
+        IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         var declared = new HashSet<string>();
         foreach (var (name, plugin) in settings)
@@ -48,8 +58,12 @@ public sealed class SecretSettings(Func<string, CancellationToken, Task<JsonNode
     {
         if (!_passwords.TryGetValue(plugin, out var passwords))
         {
-            var keys = await find($"connector-plugins/{Uri.EscapeDataString(plugin)}/config", cancellation).ConfigureAwait(false) as JsonArray;
-            passwords = keys?.Where(key => (string?)key?["type"] == "PASSWORD").Select(key => (string)key!["name"]!).ToList();
+            var keys = await find($"connector-plugins/{Uri.EscapeDataString(plugin)}/config", cancellation)
+                .ConfigureAwait(false)
+                as JsonArray;
+            passwords = keys?.Where(key => (string?)key?["type"] == "PASSWORD")
+                .Select(key => (string)key!["name"]!)
+                .ToList();
             _passwords[plugin] = passwords;
         }
 

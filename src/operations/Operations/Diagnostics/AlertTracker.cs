@@ -15,7 +15,9 @@ public sealed record Alert(string Id, Finding Finding, DateTimeOffset Since, Dat
     internal DateTimeOffset? EndedAt { get; init; }
 }
 
-/// <summary>Tracks a cluster's problems across checks, and which of them are not yet reported. No I/O; safe for several threads.</summary>
+/// <summary>
+/// Tracks a cluster's problems across checks, and which of them are not yet reported. No I/O; safe for several threads.
+/// </summary>
 /// <param name="hold">How long a problem must last, or stay resolved, before that is reported.</param>
 public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
 {
@@ -54,7 +56,11 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
         {
             if (_reported.ContainsKey(id))
             {
-                _alerts[id] = _alerts[id] with { Until = _alerts[id].Until ?? wallTime, EndedAt = _alerts[id].EndedAt ?? now };
+                _alerts[id] = _alerts[id] with
+                {
+                    Until = _alerts[id].Until ?? wallTime,
+                    EndedAt = _alerts[id].EndedAt ?? now,
+                };
             }
             else
             {
@@ -63,17 +69,24 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
         }
 
         _present =
-            [.. _alerts.Values.Where(alert => alert.Until is null).OrderByDescending(alert => alert.Finding.Danger).ThenBy(alert => alert.Since)];
+            [
+                .. _alerts.Values.Where(alert => alert.Until is null)
+                    .OrderByDescending(alert => alert.Finding.Danger)
+                    .ThenBy(alert => alert.Since),
+            ];
     }
 
-    /// <summary>The alerts that have begun, become more dangerous or ended, and are not yet reported; highest danger first.</summary>
+    /// <summary>
+    /// The alerts that have begun, become more dangerous or ended, and are not yet reported; highest danger first.
+    /// </summary>
     /// <param name="grace">Added to the hold time.</param>
     public IReadOnlyList<Alert> Unreported(TimeSpan grace = default)
     {
         using var lockScope = _lock.EnterScope();
         return
         [
-            .. _alerts.Values.Where(alert => IsUnreported(alert) && _clock.Now - (alert.EndedAt ?? alert.BeganAt) >= hold + grace)
+            .. _alerts.Values.Where(
+                alert => IsUnreported(alert) && _clock.Now - (alert.EndedAt ?? alert.BeganAt) >= hold + grace)
                 .OrderByDescending(alert => alert.Finding.Danger)
         ];
     }

@@ -4,10 +4,14 @@ using Milena.Model;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Asks one broker about itself: its log directories, and the settings that only Milena's brokers have.</summary>
+/// <summary>
+/// Asks one broker about itself: its log directories, and the settings that only Milena's brokers have.
+/// </summary>
 internal sealed class BrokerReader(AdminClient admin)
 {
-    /// <summary>A broker that hears no quorum leader is asked again, so that an election does not count as a lost quorum.</summary>
+    /// <summary>
+    /// A broker that hears no quorum leader is asked again, so that an election does not count as a lost quorum.
+    /// </summary>
     private const int ElectionRetries = 8;
 
     private static readonly TimeSpan ElectionPause = TimeSpan.FromMilliseconds(500);
@@ -21,8 +25,11 @@ internal sealed class BrokerReader(AdminClient admin)
     public bool ReadsSettings { get; init; } = true;
 
     /// <param name="sized">The partitions whose replicas are wanted; null for all.</param>
-    /// <param name="deadline">The broker is silent if this is cancelled first. A broker that refuses a request has responded.</param>
-    public async Task<BrokerFacts> ReadAsync(int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken deadline)
+    /// <param name="deadline">
+    /// The broker is silent if this is cancelled first. A broker that refuses a request has responded.
+    /// </param>
+    public async Task<BrokerFacts> ReadAsync(
+        int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken deadline)
     {
         var broker = new BrokerFacts(id) { IsSilent = true };
         try
@@ -43,14 +50,18 @@ internal sealed class BrokerReader(AdminClient admin)
     }
 
     /// <summary>Finds out whether a leader responds, by a request that needs no rights on the cluster.</summary>
-    /// <param name="ledPartitions">Partitions that the broker leads. Without any, it cannot be asked, and the metadata counts.</param>
-    public async Task<BrokerFacts> ProbeAsync(int id, IEnumerable<TopicPartition> ledPartitions, CancellationToken deadline)
+    /// <param name="ledPartitions">
+    /// Partitions that the broker leads. Without any, it cannot be asked, and the metadata counts.
+    /// </param>
+    public async Task<BrokerFacts> ProbeAsync(
+        int id, IEnumerable<TopicPartition> ledPartitions, CancellationToken deadline)
     {
         try
         {
             var wanted = ledPartitions.Take(1).ToDictionary(partition => partition, _ => OffsetSpec.Earliest);
             var offsets = await admin.ListOffsetsAsync(wanted, cancellation: deadline).ConfigureAwait(false);
-            var isSilent = offsets.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition && IsUnreachable(error));
+            var isSilent = offsets.Errors.Values.Any(
+                error => error.Code != ErrorCode.UnknownTopicOrPartition && IsUnreachable(error));
             return new(id) { IsSilent = isSilent, AreDisksHidden = true };
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
@@ -59,17 +70,21 @@ internal sealed class BrokerReader(AdminClient admin)
         }
     }
 
-    /// <summary>Reads the cluster's connectors or queries from the first of these brokers whose service responds.</summary>
+    /// <summary>
+    /// Reads the cluster's connectors or queries from the first of these brokers whose service responds.
+    /// </summary>
     /// <param name="name">One of <see cref="NodeReports"/>.</param>
     /// <param name="timeout">For each broker.</param>
     /// <returns>Null if there is no broker to ask.</returns>
-    public async Task<Listing<T>?> ListAsync<T>(IEnumerable<BrokerFacts> brokers, string name, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<Listing<T>?> ListAsync<T>(
+        IEnumerable<BrokerFacts> brokers, string name, TimeSpan timeout, CancellationToken cancellation)
     {
         // Two at most, so that a service that fails everywhere does not use up the time of a health check.
         Listing<T>? listing = null;
         foreach (var broker in brokers.Take(2))
         {
-            var settings = await ResponseTimeout.OrNullAsync(within => ReadSettingsAsync(broker.Id, [name], within), timeout, cancellation)
+            var settings = await ResponseTimeout.OrNullAsync(
+                within => ReadSettingsAsync(broker.Id, [name], within), timeout, cancellation)
                 .ConfigureAwait(false);
             listing = settings is null ? null : NodeReport.Read<Listing<T>>(settings, name);
             listing ??= new([], $"broker {broker.Id} does not respond.");
@@ -99,9 +114,12 @@ internal sealed class BrokerReader(AdminClient admin)
     }
 
     /// <returns>Null if the broker has not responded.</returns>
-    private async Task<BrokerFacts?> ReadOnceAsync(int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken cancellation)
+    private async Task<BrokerFacts?> ReadOnceAsync(
+        int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken cancellation)
     {
-        var settings = ReadsSettings ? await ReadSettingsAsync(id, OwnSettings, cancellation).ConfigureAwait(false) : RefusedSettings;
+        var settings = ReadsSettings
+            ? await ReadSettingsAsync(id, OwnSettings, cancellation).ConfigureAwait(false)
+            : RefusedSettings;
         if (settings is null)
         {
             return null;
@@ -119,17 +137,26 @@ internal sealed class BrokerReader(AdminClient admin)
         {
             Report = NodeReport.Read<NodeReport>(settings, NodeReports.Node),
             LeftTierStore = settings.GetValueOrDefault(LeftTierStore.Setting)?.Value,
-            Directories = [.. directories.Values.GetValueOrDefault(id, []).Select(directory => CreateDirectoryFacts(directory, reserve))],
+            Directories =
+            [
+                .. directories.Values.GetValueOrDefault(id, [])
+                    .Select(directory => CreateDirectoryFacts(directory, reserve)),
+            ],
             DirectoriesError = error,
-            AreDisksHidden = ReferenceEquals(settings, RefusedSettings) || error?.Code == ErrorCode.ClusterAuthorizationFailed,
+            AreDisksHidden = ReferenceEquals(settings, RefusedSettings)
+                || error?.Code == ErrorCode.ClusterAuthorizationFailed,
         };
     }
 
-    /// <returns><see cref="RefusedSettings"/> if the broker refuses to tell them; null if it has not responded.</returns>
-    private async Task<IReadOnlyDictionary<string, ConfigEntry>?> ReadSettingsAsync(int broker, string[] names, CancellationToken cancellation)
+    /// <returns>
+    /// <see cref="RefusedSettings"/> if the broker refuses to tell them; null if it has not responded.
+    /// </returns>
+    private async Task<IReadOnlyDictionary<string, ConfigEntry>?> ReadSettingsAsync(
+        int broker, string[] names, CancellationToken cancellation)
     {
         var resource = ConfigResource.Broker(broker);
-        var results = await admin.DescribeConfigsAsync([resource], names, cancellation: cancellation).ConfigureAwait(false);
+        var results =
+            await admin.DescribeConfigsAsync([resource], names, cancellation: cancellation).ConfigureAwait(false);
         if (IsUnreachable(results.Errors.GetValueOrDefault(resource)))
         {
             return null;
@@ -138,5 +165,6 @@ internal sealed class BrokerReader(AdminClient admin)
         return results.Values.GetValueOrDefault(resource, RefusedSettings);
     }
 
-    private static bool IsUnreachable(ClientException? error) => error is { IsRetriable: true } or { Code: ErrorCode.BrokerNotAvailable };
+    private static bool IsUnreachable(ClientException? error) =>
+        error is { IsRetriable: true } or { Code: ErrorCode.BrokerNotAvailable };
 }

@@ -2,7 +2,10 @@ using Milena.Model;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>The states that commands and pages show. They follow from the findings that also raise alerts, so the two cannot disagree.</summary>
+/// <summary>
+/// The states that commands and pages show. They follow from the findings that also raise alerts, so the two cannot
+/// disagree.
+/// </summary>
 public sealed class ClusterHealth
 {
     private readonly List<Symptom> _symptoms;
@@ -23,13 +26,16 @@ public sealed class ClusterHealth
 
     public Facts Facts { get; }
 
-    /// <summary>Whether the quorum, and all brokers, log directories and partitions that were read, are confirmed to work.</summary>
+    /// <summary>
+    /// Whether the quorum, and all brokers, log directories and partitions that were read, are confirmed to work.
+    /// </summary>
     /// <remarks>Disks that the client may not see do not count: its rights are no fault of the cluster.</remarks>
     public bool IsHealthy { get; }
 
     public IEnumerable<Symptom> SymptomsOf(SymptomKind kind) => _symptoms.Where(symptom => symptom.Kind == kind);
 
-    public HealthState OfBroker(int id) => Facts.Brokers.Any(broker => broker.Id == id) ? new(_byBroker[id]) : HealthState.Unknown;
+    public HealthState OfBroker(int id) =>
+        Facts.Brokers.Any(broker => broker.Id == id) ? new(_byBroker[id]) : HealthState.Unknown;
 
     /// <remarks>A broker knows its own disks, also without a quorum.</remarks>
     public HealthState OfDirectory(int brokerId, string path)

@@ -1,7 +1,9 @@
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>What is wrong with a cluster, the greatest danger first.</summary>
-/// <param name="IsCurrent">False if a check is still running. The alerts are then those of the previous check, if any.</param>
+/// <param name="IsCurrent">
+/// False if a check is still running. The alerts are then those of the previous check, if any.
+/// </param>
 /// <param name="CheckedAt">When the cluster was last read; null if it never was.</param>
 public sealed record HealthReport(IReadOnlyList<Alert> Alerts, bool IsCurrent, DateTimeOffset? CheckedAt = null);
 
@@ -9,12 +11,15 @@ public sealed record HealthReport(IReadOnlyList<Alert> Alerts, bool IsCurrent, D
 /// <param name="read">Reads the facts. Whatever it throws becomes an alert.</param>
 /// <param name="tracker">Gets the findings of each check.</param>
 /// <param name="maxPause">The longest time for which a result counts as current, in a small cluster.</param>
-public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, AlertTracker tracker, TimeSpan maxPause, TimeProvider time)
+public sealed class ClusterMonitor(
+    Func<CancellationToken, Task<Facts>> read, AlertTracker tracker, TimeSpan maxPause, TimeProvider time)
     : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60), MinPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>The pause after a check, as a multiple of its duration. Limits the load from probes and pages.</summary>
+    /// <summary>
+    /// The pause after a check, as a multiple of its duration. Limits the load from probes and pages.
+    /// </summary>
     private const int PauseFactor = 20;
 
     private readonly Lock _lock = new();
@@ -27,7 +32,9 @@ public sealed class ClusterMonitor(Func<CancellationToken, Task<Facts>> read, Al
     /// <summary>Why the last check has failed; null if it has not.</summary>
     public string? Problem => _facts.Problem;
 
-    /// <summary>The factor by which pauses grow with the cluster, because each node's check queries all brokers.</summary>
+    /// <summary>
+    /// The factor by which pauses grow with the cluster, because each node's check queries all brokers.
+    /// </summary>
     public int Slowdown => 1 + (_facts.Brokers.Count / 10);
 
     /// <summary>Checks the cluster unless the last check is recent.</summary>

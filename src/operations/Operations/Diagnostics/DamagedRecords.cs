@@ -21,7 +21,8 @@ internal sealed class DamagedRecords : ICheck
     private static TopicPartition ParsePartition(DamageFacts damage)
     {
         var dash = damage.Partition.LastIndexOf('-');
-        return new(damage.Partition[..dash], int.Parse(damage.Partition.AsSpan(dash + 1), CultureInfo.InvariantCulture));
+        return new(
+            damage.Partition[..dash], int.Parse(damage.Partition.AsSpan(dash + 1), CultureInfo.InvariantCulture));
     }
 
     private static Symptom CreateSymptom(BrokerFacts broker, TopicPartition partition)
@@ -42,7 +43,8 @@ internal sealed class DamagedRecords : ICheck
     private static string DescribeRemedy(DamageFacts damage, bool canBeCopied)
     {
         const string putBack = "Stop the broker and put the segment's file back from a copy of the disk";
-        var acceptLoss = $"start the broker with --set milena.repair.accept-loss={damage.Partition} to go on without them";
+        var acceptLoss =
+            $"start the broker with --set milena.repair.accept-loss={damage.Partition} to go on without them";
         var remedy = damage switch
         {
             { IsLost: true } =>
@@ -61,8 +63,10 @@ internal sealed class DamagedRecords : ICheck
     private static string DescribeEffectOnTopic(string topic) => topic switch
     {
         "_schemas" => " The records are schemas: import the lost ones with their ids before any other is registered, or the ids are used again.",
-        "__consumer_offsets" => " The records are committed offsets: without them, groups go back to an earlier commit or reset.",
-        "__transaction_state" => " The records are the state of transactions: without them, one may stay open until an operator aborts it.",
+        "__consumer_offsets" =>
+            " The records are committed offsets: without them, groups go back to an earlier commit or reset.",
+        "__transaction_state" =>
+            " The records are the state of transactions: without them, one may stay open until an operator aborts it.",
         _ => "",
     };
 }

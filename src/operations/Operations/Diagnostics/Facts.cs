@@ -21,7 +21,10 @@ public sealed record Facts
 
     public IReadOnlyList<GroupFacts> Groups { get; init; } = [];
 
-    /// <summary>Why the cluster could not be read this time; null if it could. If set, all other facts are from an earlier reading.</summary>
+    /// <summary>
+    /// Why the cluster could not be read this time; null if it could. If set, all other facts are from an earlier
+    /// reading.
+    /// </summary>
     public string? Problem { get; init; }
 
     /// <summary>Why the consumer groups could not be read; null if they could.</summary>
@@ -33,7 +36,9 @@ public sealed record Facts
     /// <summary>The first offset of each partition.</summary>
     public IReadOnlyDictionary<TopicPartition, long> Starts { get; init; } = new Dictionary<TopicPartition, long>();
 
-    /// <summary>The leader of the metadata quorum; -1 if there is none, null if the cluster does not report it.</summary>
+    /// <summary>
+    /// The leader of the metadata quorum; -1 if there is none, null if the cluster does not report it.
+    /// </summary>
     public int? QuorumLeader { get; init; }
 
     public Listing<ConnectorFacts> Connectors { get; init; } = new([]);
@@ -46,14 +51,17 @@ public sealed record Facts
     public LagLimits Limits { get; init; } = LagLimits.Default;
 
     /// <summary>
-    /// False if leaders, ISRs and fenced brokers may be out of date: a broker without a quorum goes on serving the metadata that it has. Where the
-    /// client may not see the quorum, the only sign of that is a silent broker that is not fenced.
+    /// False if leaders, ISRs and fenced brokers may be out of date: a broker without a quorum goes on serving the
+    /// metadata that it has. Where the client may not see the quorum, the only sign of that is a silent broker that is
+    /// not fenced.
     /// </summary>
     public bool IsMetadataConfirmed
     {
         get
         {
-            if (Problem is not null || !Brokers.Any(broker => broker.Responds) || Brokers.Any(broker => broker.IsCutOff))
+            if (Problem is not null
+                || !Brokers.Any(broker => broker.Responds)
+                || Brokers.Any(broker => broker.IsCutOff))
             {
                 return false;
             }
@@ -62,7 +70,9 @@ public sealed record Facts
         }
     }
 
-    /// <summary>Fills in from earlier facts what the cluster does not report now, so that a problem does not seem resolved.</summary>
+    /// <summary>
+    /// Fills in from earlier facts what the cluster does not report now, so that a problem does not seem resolved.
+    /// </summary>
     public Facts Following(Facts before)
     {
         var groups = GroupsProblem is null ? MergeEarlierGroups(before.Groups) : before.Groups;
@@ -83,11 +93,20 @@ public sealed record Facts
         from partition in topic.Topic.Partitions
         select (new TopicPartition(topic.Topic.Name, partition.Partition), partition, topic);
 
-    /// <summary>The partitions whose leaders can be asked. A request for any other would be retried until its timeout.</summary>
+    /// <summary>
+    /// The partitions whose leaders can be asked. A request for any other would be retried until its timeout.
+    /// </summary>
     internal List<TopicPartition> ReachablePartitions()
     {
-        var leaders = Brokers.Where(broker => broker.Responds && !broker.IsCutOff).Select(broker => (int?)broker.Id).ToHashSet();
-        return [.. Partitions().Where(partition => leaders.Contains(partition.State.Leader)).Select(partition => partition.Name)];
+        var leaders = Brokers.Where(broker => broker.Responds && !broker.IsCutOff)
+            .Select(broker => (int?)broker.Id)
+            .ToHashSet();
+        return
+        [
+            .. Partitions()
+                .Where(partition => leaders.Contains(partition.State.Leader))
+                .Select(partition => partition.Name),
+        ];
     }
 
     /// <summary>The size of each partition's largest replica, which stands for the leader's complete log.</summary>
@@ -97,11 +116,19 @@ public sealed record Facts
         .GroupBy(replica => replica.Partition, replica => (long?)replica.SizeBytes)
         .ToDictionary(sizes => sizes.Key, sizes => sizes.Max());
 
-    /// <summary>Leaves out groups that have offsets in a mirrored topic and no members: their consumers still read at the source.</summary>
+    /// <summary>
+    /// Leaves out groups that have offsets in a mirrored topic and no members: their consumers still read at the
+    /// source.
+    /// </summary>
     internal IEnumerable<GroupFacts> OwnGroups()
     {
-        var mirrored = Mirrors.Items.SelectMany(mirror => mirror.Topics).Where(topic => !topic.IsWritable()).Select(topic => topic.Name).ToHashSet();
-        return Groups.Where(group => group.Members > 0 || !group.Lag.Partitions.Any(partition => mirrored.Contains(partition.Partition.Topic)));
+        var mirrored = Mirrors.Items.SelectMany(mirror => mirror.Topics)
+            .Where(topic => !topic.IsWritable())
+            .Select(topic => topic.Name)
+            .ToHashSet();
+        return Groups.Where(
+            group => group.Members > 0
+                || !group.Lag.Partitions.Any(partition => mirrored.Contains(partition.Partition.Topic)));
     }
 
     private static BrokerFacts FillInFromEarlierFacts(BrokerFacts broker, Facts before)
@@ -116,7 +143,9 @@ public sealed record Facts
         return broker with { Directories = directories, Report = report };
     }
 
-    /// <summary>Null unless all nodes with a service are down. No node then runs or reports its connectors or queries.</summary>
+    /// <summary>
+    /// Null unless all nodes with a service are down. No node then runs or reports its connectors or queries.
+    /// </summary>
     private string? DescribeLostService(Facts before, Func<NodeReport, bool> serves)
     {
         if (Brokers.Any(HasService))
@@ -132,12 +161,15 @@ public sealed record Facts
     }
 
     /// <summary>
-    /// Keeps the earlier lag of groups that are affected by a partition without a leader. Such a partition reports no end offset and, in the
-    /// offsets topic, no groups.
+    /// Keeps the earlier lag of groups that are affected by a partition without a leader. Such a partition reports no
+    /// end offset and, in the offsets topic, no groups.
     /// </summary>
     private IReadOnlyList<GroupFacts> MergeEarlierGroups(IReadOnlyList<GroupFacts> before)
     {
-        var leaderless = Partitions().Where(partition => partition.State.Leader is null).Select(partition => partition.Name).ToHashSet();
+        var leaderless = Partitions()
+            .Where(partition => partition.State.Leader is null)
+            .Select(partition => partition.Name)
+            .ToHashSet();
         if (leaderless.Count == 0)
         {
             return Groups;
@@ -166,7 +198,11 @@ public sealed record Facts
 /// <param name="HugePages">always, madvise or never.</param>
 /// <param name="Data">The volume of the data directory.</param>
 public sealed record MachineFacts(
-    long? OpenFiles = null, long? MemoryBytes = null, long? AvailableBytes = null, string? HugePages = null, VolumeFacts? Data = null);
+    long? OpenFiles = null,
+    long? MemoryBytes = null,
+    long? AvailableBytes = null,
+    string? HugePages = null,
+    VolumeFacts? Data = null);
 
 /// <param name="FileSystem">As the system names it, such as ext4.</param>
 public sealed record VolumeFacts(string Directory, string FileSystem, long TotalBytes, long FreeBytes);
@@ -202,9 +238,16 @@ public sealed record BrokerFacts(int Id, bool IsFenced = false, string? Versions
 
 /// <param name="HasFailed">Whether the broker cannot use it any more.</param>
 /// <param name="GrowthPerHour">Bytes that its partitions grew in the last hour; null where it is not known.</param>
-/// <param name="ReservedBytes">The broker refuses records for this directory when less is free; null if it has no such limit.</param>
+/// <param name="ReservedBytes">
+/// The broker refuses records for this directory when less is free; null if it has no such limit.
+/// </param>
 public sealed record DirectoryFacts(
-    string Path, bool HasFailed = false, long? TotalBytes = null, long? FreeBytes = null, double? GrowthPerHour = null, long? ReservedBytes = null)
+    string Path,
+    bool HasFailed = false,
+    long? TotalBytes = null,
+    long? FreeBytes = null,
+    double? GrowthPerHour = null,
+    long? ReservedBytes = null)
 {
     public bool IsCordoned { get; init; }
 
@@ -217,7 +260,8 @@ public sealed record TopicFacts(TopicDescription Topic, IReadOnlyDictionary<stri
     public int Replicas => Topic.Partitions.Select(partition => partition.Replicas.Count).DefaultIfEmpty().Max();
 
     /// <summary>How many replicas must have a record before it is acknowledged to the producer.</summary>
-    public int MinInSync => Settings.TryGetValue("min.insync.replicas", out var text) && int.TryParse(text, out var least) ? least : 1;
+    public int MinInSync =>
+        Settings.TryGetValue("min.insync.replicas", out var text) && int.TryParse(text, out var least) ? least : 1;
 }
 
 /// <param name="Members">Null if the coordinator did not report the members.</param>

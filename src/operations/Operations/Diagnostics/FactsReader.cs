@@ -10,17 +10,20 @@ namespace Milena.Operations.Diagnostics;
 
 /// <summary>Reads from a cluster all facts that the checks need. Changes nothing.</summary>
 /// <param name="security">
-/// The client's security options, needed to ask each broker directly for its API versions. Null to read only the facts that change while a cluster
-/// runs, as a node does periodically.
+/// The client's security options, needed to ask each broker directly for its API versions. Null to read only the facts
+/// that change while a cluster runs, as a node does periodically.
 /// </param>
-/// <param name="work">Asked for connectors and queries where no broker reports them; null to leave them unknown then.</param>
+/// <param name="work">
+/// Asked for connectors and queries where no broker reports them; null to leave them unknown then.
+/// </param>
 public sealed class FactsReader(MilenaClient client, SecurityOptions? security, WorkReader? work = null)
 {
     private const string Listeners = "listeners";
     private const string NoQuorum = "the metadata quorum has no leader.";
 
     /// <summary>The topic settings that the periodic checks need.</summary>
-    private static readonly string[] PeriodicTopicSettings = ["min.insync.replicas", "cleanup.policy", "remote.storage.enable"];
+    private static readonly string[] PeriodicTopicSettings =
+        ["min.insync.replicas", "cleanup.policy", "remote.storage.enable"];
 
     /// <summary>How long a service, or the coordinators, may take to respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(10);
@@ -41,26 +44,38 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         var responding = facts.Brokers.Where(broker => broker.Responds).ToList();
         // Requests for mirrors and groups would only wait for their timeouts.
         var lacksQuorum = responding.Count > 0 && responding.TrueForAll(broker => broker.IsCutOff);
-        var mirrors = lacksQuorum ? Task.FromResult(new Listing<MirrorStatus>([], NoQuorum)) : _admin.SurveyMirrorsAsync(Timeout, cancellation);
+        var mirrors = lacksQuorum
+            ? Task.FromResult(new Listing<MirrorStatus>([], NoQuorum))
+            : _admin.SurveyMirrorsAsync(Timeout, cancellation);
         var connectors = ReadConnectorsAsync(responding, cancellation);
         var queries = ReadQueriesAsync(responding, cancellation);
-        var limits = responding.Select(broker => broker.Report?.Limits).OfType<LagLimits>().FirstOrDefault(LagLimits.Default);
+        var limits = responding.Select(broker => broker.Report?.Limits)
+            .OfType<LagLimits>()
+            .FirstOrDefault(LagLimits.Default);
 
         var settings = await ReadSettingsAsync(facts.Topics, responding, cancellation).ConfigureAwait(false);
         var topics = facts.Topics
-            .Select(topic => topic with { Settings = GetSettingValues(settings.GetValueOrDefault(ConfigResource.Topic(topic.Topic.Name))) })
+            .Select(
+                topic => topic with
+                {
+                    Settings = GetSettingValues(settings.GetValueOrDefault(ConfigResource.Topic(topic.Topic.Name))),
+                })
             .ToList();
 
         var reachable = facts.ReachablePartitions();
         var tierRequest = FindTopicsWithoutTierAsync(topics, reachable, cancellation);
         var numbers = await Numbers.RequestAsync(_admin, facts, cancellation).ConfigureAwait(false);
 
-        // After the first offsets: a group that is read before them could seem to have missed what retention has deleted since.
-        var groupsRequest = lacksQuorum ? Task.FromResult<(IReadOnlyList<GroupFacts>, string?)>(([], NoQuorum)) : ReadGroupsAsync(limits, cancellation);
+        // After the first offsets: a group that is read before them could seem to have missed what retention has
+        // deleted since.
+        var groupsRequest = lacksQuorum
+            ? Task.FromResult<(IReadOnlyList<GroupFacts>, string?)>(([], NoQuorum))
+            : ReadGroupsAsync(limits, cancellation);
         var withoutTier = await tierRequest.ConfigureAwait(false);
 
         // Skip topics whose tiered storage is unavailable: a lookup of their old records by time would fail too.
-        var growthShares = await MeasureGrowthSharesAsync(topics, [.. reachable.Where(partition => !withoutTier.Contains(partition.Topic))], numbers, cancellation)
+        var growthShares = await MeasureGrowthSharesAsync(
+            topics, [.. reachable.Where(partition => !withoutTier.Contains(partition.Topic))], numbers, cancellation)
             .ConfigureAwait(false);
         var (groups, problem) = await groupsRequest.ConfigureAwait(false);
         return facts with
@@ -75,19 +90,30 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             Groups = groups,
             GroupsProblem = problem,
             WithoutTier = withoutTier,
-            Brokers = await Task.WhenAll(facts.Brokers.Join(facts.Cluster.Brokers, broker => broker.Id, broker => broker.Id, CompleteBrokerAsync))
+            Brokers = await Task.WhenAll(
+                facts.Brokers.Join(
+                    facts.Cluster.Brokers, broker => broker.Id, broker => broker.Id, CompleteBrokerAsync))
                 .ConfigureAwait(false),
         };
 
         async Task<BrokerFacts> CompleteBrokerAsync(BrokerFacts broker, BrokerDescription address) => broker with
         {
-            Versions = broker.Responds && _transport is { } tcp ? await ReadApiVersionsAsync(tcp, address, cancellation).ConfigureAwait(false) : null,
+            Versions = broker.Responds && _transport is { } tcp
+                ? await ReadApiVersionsAsync(tcp, address, cancellation).ConfigureAwait(false)
+                : null,
             Settings = GetBrokerSettings(address, settings.GetValueOrDefault(ConfigResource.Broker(broker.Id))),
-            Directories = [.. broker.Directories.Select(directory => directory with { GrowthPerHour = EstimateHourlyGrowth(directory) })],
+            Directories =
+            [
+                .. broker.Directories.Select(
+                    directory => directory with { GrowthPerHour = EstimateHourlyGrowth(directory) }),
+            ],
         };
 
         double? EstimateHourlyGrowth(DirectoryFacts directory) =>
-            growthShares is null ? null : directory.Replicas.Sum(replica => replica.SizeBytes * growthShares.GetValueOrDefault(replica.Partition));
+            growthShares is null
+                ? null
+                : directory.Replicas.Sum(
+                    replica => replica.SizeBytes * growthShares.GetValueOrDefault(replica.Partition));
     }
 
     private async Task<IReadOnlyDictionary<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>>> ReadSettingsAsync(
@@ -101,17 +127,19 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         }
 
         var names = isPeriodic ? PeriodicTopicSettings : null;
-        var results = await _admin.DescribeConfigsAsync(resources, names, cancellation: cancellation).ConfigureAwait(false);
+        var results =
+            await _admin.DescribeConfigsAsync(resources, names, cancellation: cancellation).ConfigureAwait(false);
         return results.Values;
     }
 
-    private Dictionary<string, string> GetBrokerSettings(BrokerDescription broker, IReadOnlyDictionary<string, ConfigEntry>? settings)
+    private Dictionary<string, string> GetBrokerSettings(
+        BrokerDescription broker, IReadOnlyDictionary<string, ConfigEntry>? settings)
     {
         var values = GetSettingValues(settings);
         if (security is not null && settings?.GetValueOrDefault(Listeners) is { IsDefault: true })
         {
-            // The broker got its address from another setting. Use the advertised address, and this client's protocol, which shows
-            // whether a login is needed.
+            // The broker got its address from another setting. Use the advertised address, and this client's protocol,
+            // which shows whether a login is needed.
             var protocol = security switch
             {
                 { Sasl: not null } => "SASL_SSL",
@@ -125,10 +153,15 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     }
 
     private static Dictionary<string, string> GetSettingValues(IReadOnlyDictionary<string, ConfigEntry>? settings) =>
-        (settings?.Values ?? []).Where(setting => setting.Value is not null).ToDictionary(setting => setting.Name, setting => setting.Value!);
+        (settings?.Values ?? [])
+            .Where(setting => setting.Value is not null)
+            .ToDictionary(setting => setting.Name, setting => setting.Value!);
 
     /// <summary>The share of each partition that was written in the last hour.</summary>
-    /// <returns>Omits partitions that already delete old records, because they do not grow. Null if the brokers did not report offsets.</returns>
+    /// <returns>
+    /// Omits partitions that already delete old records, because they do not grow. Null if the brokers did not report
+    /// offsets.
+    /// </returns>
     private async Task<Dictionary<TopicPartition, double>?> MeasureGrowthSharesAsync(
         List<TopicFacts> topics, List<TopicPartition> reachable, Numbers numbers, CancellationToken cancellation)
     {
@@ -138,7 +171,9 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         }
 
         var compacted = topics
-            .Where(topic => topic.Settings.GetValueOrDefault("cleanup.policy")?.Contains("compact", StringComparison.Ordinal) is true)
+            .Where(
+                topic => topic.Settings.GetValueOrDefault("cleanup.policy")?.Contains(
+                    "compact", StringComparison.Ordinal) is true)
             .Select(topic => topic.Topic.Name)
             .ToHashSet();
         var growing = reachable
@@ -146,13 +181,16 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
                 && end.GetValueOrDefault(partition)?.Offset > 0)
             .ToList();
         var hourAgo = OffsetSpec.At(DateTimeOffset.UtcNow.AddHours(-1));
-        var offsetsHourAgo = await _admin.ListOffsetsAsync(growing.ToDictionary(partition => partition, _ => hourAgo), cancellation: cancellation)
+        var offsetsHourAgo = await _admin.ListOffsetsAsync(
+            growing.ToDictionary(partition => partition, _ => hourAgo), cancellation: cancellation)
             .ConfigureAwait(false);
         return offsetsHourAgo.Values.Where(pair => pair.Value.Offset is not null)
-            .ToDictionary(pair => pair.Key, pair => 1 - ((double)pair.Value.Offset!.Value / end[pair.Key].Offset!.Value));
+            .ToDictionary(
+                pair => pair.Key, pair => 1 - ((double)pair.Value.Offset!.Value / end[pair.Key].Offset!.Value));
     }
 
-    private async Task<Listing<ConnectorFacts>> ReadConnectorsAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
+    private async Task<Listing<ConnectorFacts>> ReadConnectorsAsync(
+        List<BrokerFacts> brokers, CancellationToken cancellation)
     {
         var hosts = brokers.Where(broker => broker.Report is { HasConnectors: true });
         var reported = await _brokers.ListAsync<ConnectorFacts>(hosts, NodeReports.Connectors, Timeout, cancellation)
@@ -181,14 +219,17 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     }
 
     /// <summary>
-    /// Finds the topics whose tiered storage is unavailable. Brokers report the latest tiered offset only if they can use the storage.
+    /// Finds the topics whose tiered storage is unavailable. Brokers report the latest tiered offset only if they can
+    /// use the storage.
     /// </summary>
-    private async Task<IReadOnlyList<string>> FindTopicsWithoutTierAsync(List<TopicFacts> topics, List<TopicPartition> reachable, CancellationToken cancellation)
+    private async Task<IReadOnlyList<string>> FindTopicsWithoutTierAsync(
+        List<TopicFacts> topics, List<TopicPartition> reachable, CancellationToken cancellation)
     {
         var tiered = topics.Where(topic => topic.Settings.GetValueOrDefault("remote.storage.enable") == "true")
             .Select(topic => topic.Topic.Name)
             .ToHashSet();
-        var offsetSpecs = reachable.Where(partition => tiered.Contains(partition.Topic)).ToDictionary(partition => partition, _ => OffsetSpec.LatestTiered);
+        var offsetSpecs = reachable.Where(partition => tiered.Contains(partition.Topic))
+            .ToDictionary(partition => partition, _ => OffsetSpec.LatestTiered);
         if (offsetSpecs.Count == 0)
         {
             return [];
@@ -198,8 +239,10 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         deadline.CancelAfter(Timeout);
         try
         {
-            var results = await _admin.ListOffsetsAsync(offsetSpecs, cancellation: deadline.Token).ConfigureAwait(false);
-            var failed = results.Errors.Where(error => error.Value.Code == ErrorCode.OffsetNotAvailable).Select(error => error.Key.Topic);
+            var results =
+                await _admin.ListOffsetsAsync(offsetSpecs, cancellation: deadline.Token).ConfigureAwait(false);
+            var failed = results.Errors.Where(error => error.Value.Code == ErrorCode.OffsetNotAvailable)
+                .Select(error => error.Key.Topic);
             return [.. failed.Distinct().Order(StringComparer.Ordinal)];
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -209,50 +252,72 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     }
 
     /// <summary>
-    /// Reads the groups. A failure is returned and not thrown: the coordinators may be the problem, and the other facts are still needed.
+    /// Reads the groups. A failure is returned and not thrown: the coordinators may be the problem, and the other facts
+    /// are still needed.
     /// </summary>
-    private async Task<(IReadOnlyList<GroupFacts> Groups, string? Problem)> ReadGroupsAsync(LagLimits limits, CancellationToken cancellation)
+    private async Task<(IReadOnlyList<GroupFacts> Groups, string? Problem)> ReadGroupsAsync(
+        LagLimits limits, CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(Timeout);
         try
         {
-            var groups = (await _admin.ListGroupsAsync(cancellation: deadline.Token).ConfigureAwait(false)).Select(group => group.Id).ToList();
-            var lags = (await client.LagOfGroupsAsync(groups, cancellation: deadline.Token).ConfigureAwait(false)).Values.ToList();
+            var groups = (await _admin.ListGroupsAsync(cancellation: deadline.Token).ConfigureAwait(false))
+                .Select(group => group.Id)
+                .ToList();
+            var lags = (await client.LagOfGroupsAsync(groups, cancellation: deadline.Token).ConfigureAwait(false))
+                .Values.ToList();
             var behind = lags.FindAll(lag => lag.Records > 0);
-            var described = (await _admin.DescribeGroupsAsync(behind.ConvertAll(lag => lag.Group), cancellation: deadline.Token).ConfigureAwait(false))
+            var described = (await _admin.DescribeGroupsAsync(
+                behind.ConvertAll(lag => lag.Group), cancellation: deadline.Token).ConfigureAwait(false))
                 .Values;
-            var lagsWithTimes = limits.Age is { } age ? await FindLagsOlderThanAsync(behind, DateTimeOffset.UtcNow - age, cancellation).ConfigureAwait(false) : [];
+            var lagsWithTimes = limits.Age is { } age
+                ? await FindLagsOlderThanAsync(behind, DateTimeOffset.UtcNow - age, cancellation).ConfigureAwait(false)
+                : [];
             var all = lagsWithTimes.UnionBy(lags, lag => lag.Group).OrderBy(lag => lag.Group, StringComparer.Ordinal);
-            return ([.. all.Select(lag => new GroupFacts(described.GetValueOrDefault(lag.Group)?.Members.Count, lag))], null);
+            return ([.. all.Select(lag => new GroupFacts(described.GetValueOrDefault(lag.Group)?.Members.Count, lag))],
+                null);
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            return ([], e is ClientException ? e.Message : $"their coordinators have not responded within {Timeout.TotalSeconds} s.");
+            return ([],
+                e is ClientException
+                    ? e.Message
+                    : $"their coordinators have not responded within {Timeout.TotalSeconds} s.");
         }
     }
 
-    /// <summary>Finds the groups that may have unread records from before a time, with the times of their first unread records.</summary>
+    /// <summary>
+    /// Finds the groups that may have unread records from before a time, with the times of their first unread records.
+    /// </summary>
     /// <remarks>
-    /// One request for offsets by time rules out the groups that keep up. The records of the others are read: what a group has not read may be no
-    /// more than a transaction's marker.
+    /// One request for offsets by time rules out the groups that keep up. The records of the others are read: what a
+    /// group has not read may be no more than a transaction's marker.
     /// </remarks>
-    private async Task<IReadOnlyList<GroupLag>> FindLagsOlderThanAsync(List<GroupLag> lags, DateTimeOffset time, CancellationToken cancellation)
+    private async Task<IReadOnlyList<GroupLag>> FindLagsOlderThanAsync(
+        List<GroupLag> lags, DateTimeOffset time, CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(Timeout);
         try
         {
-            var unread = lags.SelectMany(lag => lag.Partitions).Where(lag => lag.Records > 0).Select(lag => lag.Partition).ToHashSet();
-            var offsetsAtTime = await PartitionOffsets.FindAsync(client, unread, OffsetSpec.At(time), deadline.Token).ConfigureAwait(false);
-            bool IsOld(PartitionLag lag) => lag.Records > 0 && lag.Committed < offsetsAtTime.GetValueOrDefault(lag.Partition, long.MaxValue);
+            var unread = lags.SelectMany(lag => lag.Partitions)
+                .Where(lag => lag.Records > 0)
+                .Select(lag => lag.Partition)
+                .ToHashSet();
+            var offsetsAtTime = await PartitionOffsets.FindAsync(client, unread, OffsetSpec.At(time), deadline.Token)
+                .ConfigureAwait(false);
+            bool IsOld(PartitionLag lag) =>
+                lag.Records > 0 && lag.Committed < offsetsAtTime.GetValueOrDefault(lag.Partition, long.MaxValue);
 
             var oldLags = lags.Where(lag => lag.Partitions.Any(IsOld))
                 .OrderByDescending(lag => lag.Records)
                 .Take(MaxGroupsWithTimeLag)
                 .ToList();
             var lagsToRead = oldLags.ConvertAll(lag => new GroupLag(lag.Group, [.. lag.Partitions.Where(IsOld)]));
-            var timedLags = await UnreadRecords.FindTimesAsync(client, lagsToRead, deadline.Token).ConfigureAwait(false);
+            var timedLags =
+                await UnreadRecords.FindTimesAsync(client, lagsToRead, deadline.Token).ConfigureAwait(false);
             return [.. oldLags.Zip(timedLags, MergeTimes)];
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -265,18 +330,25 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             new(lag.Group, [.. timed.Partitions.UnionBy(lag.Partitions, partitionLag => partitionLag.Partition)]);
     }
 
-    /// <summary>The version ranges of all APIs that a broker supports. They distinguish brokers of different releases.</summary>
+    /// <summary>
+    /// The version ranges of all APIs that a broker supports. They distinguish brokers of different releases.
+    /// </summary>
     /// <returns>Null where the broker cannot be reached from here.</returns>
-    private static async Task<string?> ReadApiVersionsAsync(TcpTransport transport, BrokerDescription broker, CancellationToken cancellation)
+    private static async Task<string?> ReadApiVersionsAsync(
+        TcpTransport transport, BrokerDescription broker, CancellationToken cancellation)
     {
         try
         {
-            await using var connection = await transport.ConnectAsync(broker.Host, broker.Port, "milena-doctor", Timeout, cancellation)
+            await using var connection = await transport.ConnectAsync(
+                broker.Host, broker.Port, "milena-doctor", Timeout, cancellation)
                 .ConfigureAwait(false);
-            using var response = await connection.AskAsync<ApiVersionsResponse>(ApiKey.ApiVersions, BrokerVersions.Request(), Timeout, cancellation)
+            using var response = await connection.AskAsync<ApiVersionsResponse>(
+                ApiKey.ApiVersions, BrokerVersions.Request(), Timeout, cancellation)
                 .ConfigureAwait(false);
             return string.Join(
-                ' ', response.Message.ApiKeys.OrderBy(api => api.ApiKey).Select(api => $"{api.ApiKey}:{api.MinVersion}-{api.MaxVersion}"));
+                ' ',
+                response.Message.ApiKeys.OrderBy(api => api.ApiKey)
+                    .Select(api => $"{api.ApiKey}:{api.MinVersion}-{api.MaxVersion}"));
         }
         catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
         {

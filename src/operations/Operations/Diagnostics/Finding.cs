@@ -9,7 +9,9 @@ public enum Danger
     /// <summary>The next failure, or some days, make it serious.</summary>
     Warning,
 
-    /// <summary>Records are lost, exposed to unauthorized clients, or cannot be written or read: now or within a day.</summary>
+    /// <summary>
+    /// Records are lost, exposed to unauthorized clients, or cannot be written or read: now or within a day.
+    /// </summary>
     Serious,
 }
 
@@ -34,8 +36,8 @@ public sealed record Subject(SubjectKind Kind, string Name)
 public sealed record Finding(Danger Danger, string Problem, string Remedy)
 {
     /// <summary>
-    /// The broker, connector or other subject of the finding, if a check can find several. Unlike <see cref="Problem"/>, it stays the
-    /// same while the problem lasts.
+    /// The broker, connector or other subject of the finding, if a check can find several. Unlike
+    /// <see cref="Problem"/>, it stays the same while the problem lasts.
     /// </summary>
     public string About { get; init; } = "";
 
@@ -65,7 +67,9 @@ public interface ICheck
 /// <summary>All checks.</summary>
 public static class Checks
 {
-    /// <summary>The checks of <see cref="Health"/> behind <see cref="ClusterHealth"/>. Their findings have symptoms.</summary>
+    /// <summary>
+    /// The checks of <see cref="Health"/> behind <see cref="ClusterHealth"/>. Their findings have symptoms.
+    /// </summary>
     internal static IReadOnlyList<ICheck> States { get; } =
     [
         new QuorumWithoutLeader(),
@@ -77,8 +81,13 @@ public static class Checks
         new RefusedRecords(),
     ];
 
-    /// <summary>What comes and goes while a cluster runs. These checks are the result that commands, pages, alerts and metrics show.</summary>
-    /// <remarks>A check's class name starts the id of its alerts, which users match in metrics and webhooks. Do not rename one.</remarks>
+    /// <summary>
+    /// What comes and goes while a cluster runs. These checks are the result that commands, pages, alerts and metrics
+    /// show.
+    /// </summary>
+    /// <remarks>
+    /// A check's class name starts the id of its alerts, which users match in metrics and webhooks. Do not rename one.
+    /// </remarks>
     internal static IReadOnlyList<ICheck> Health { get; } =
     [
         .. States,
@@ -99,7 +108,10 @@ public static class Checks
         new OverdueSchedules(),
     ];
 
-    /// <summary>What <c>milena doctor</c> adds: how a cluster and its machine are set up. That may be meant so, and raises no alert.</summary>
+    /// <summary>
+    /// What <c>milena doctor</c> adds: how a cluster and its machine are set up. That may be meant so, and raises no
+    /// alert.
+    /// </summary>
     internal static IReadOnlyList<ICheck> Setup { get; } =
     [
         new OpenListeners(),
@@ -120,7 +132,9 @@ public static class Checks
     public static IReadOnlyList<Finding> Check(Facts facts) =>
         [.. Health.Concat(Setup).SelectMany(check => check.Check(facts)).OrderByDescending(finding => finding.Danger)];
 
-    /// <summary>A name as one word of a shell's command, so that a remedy can be pasted whatever the name holds.</summary>
+    /// <summary>
+    /// A name as one word of a shell's command, so that a remedy can be pasted whatever the name holds.
+    /// </summary>
     internal static string QuoteForShell(string name)
     {
         var isShellSafe = name.Length > 0

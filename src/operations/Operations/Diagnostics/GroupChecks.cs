@@ -4,7 +4,10 @@ using Milena.Operations.Groups;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Finds groups that are further behind than <see cref="LagLimits"/> allow, or whose offsets lie outside of their partitions.</summary>
+/// <summary>
+/// Finds groups that are further behind than <see cref="LagLimits"/> allow, or whose offsets lie outside of their
+/// partitions.
+/// </summary>
 internal sealed class LateGroups : ICheck
 {
     internal const string Deleting =
@@ -16,11 +19,16 @@ internal sealed class LateGroups : ICheck
         foreach (var group in facts.OwnGroups().OrderByDescending(group => group.Lag.Records))
         {
             var owner = owners.GetValueOrDefault(group.Lag.Group);
-            // The group of a connector or query that does not run is late on purpose, or for a cause that has a finding of its own.
+            // The group of a connector or query that does not run is late on purpose, or for a cause that has a finding
+            // of its own.
             var late = owner is { Condition: not Condition.Running } ? null : CheckLag(facts, group, owner);
             if ((CheckOffsetsInRange(facts, group, owner) ?? late) is { } finding)
             {
-                yield return finding with { About = group.Lag.Group, Subject = owner?.Subject ?? new(SubjectKind.Group, group.Lag.Group) };
+                yield return finding with
+                {
+                    About = group.Lag.Group,
+                    Subject = owner?.Subject ?? new(SubjectKind.Group, group.Lag.Group),
+                };
             }
         }
     }
@@ -47,7 +55,8 @@ internal sealed class LateGroups : ICheck
     {
         var lag = group.Lag;
         var describe = $"milena group describe {Checks.QuoteForShell(lag.Group)}";
-        if (lag.Partitions.FirstOrDefault(partition => partition.Committed > partition.End) is { Partition: var beyond })
+        if (lag.Partitions.FirstOrDefault(partition => partition.Committed > partition.End)
+            is { Partition: var beyond })
         {
             return new Finding(
                 Danger.Warning,
@@ -88,12 +97,18 @@ internal sealed class LateGroups : ICheck
         var word = Checks.QuoteForShell(lag.Group);
         if (owner is not null)
         {
-            return new(Danger.Warning, $"{name} has {excess}.", $"It needs more tasks or nodes if it does not catch up: milena group describe {word}");
+            return new(
+                Danger.Warning,
+                $"{name} has {excess}.",
+                $"It needs more tasks or nodes if it does not catch up: milena group describe {word}");
         }
 
         if (group.Members != 0)
         {
-            return new(Danger.Warning, $"{name} has {excess}.", $"See whether its consumers run and keep up: milena group describe {word}");
+            return new(
+                Danger.Warning,
+                $"{name} has {excess}.",
+                $"See whether its consumers run and keep up: milena group describe {word}");
         }
 
         return new(Danger.Warning, $"{name} has no members, and {excess}.", DescribeEmptyGroupRemedy(facts, lag.Group));
@@ -128,7 +143,9 @@ internal sealed class LateGroups : ICheck
     }
 
     private static string DescribeReader(GroupLag lag, GroupOwner? owner) =>
-        owner is { Subject: var (kind, name) } ? $"The {kind.ToString().ToLowerInvariant()} {name}" : $"The group {lag.Group}";
+        owner is { Subject: var (kind, name) }
+            ? $"The {kind.ToString().ToLowerInvariant()} {name}"
+            : $"The group {lag.Group}";
 
     private static string FormatAge(TimeSpan age)
     {
@@ -150,7 +167,8 @@ internal sealed class AbandonedGroups : ICheck
         var ownedOrLate = GroupOwner.Of(facts.Connectors.Items, facts.Queries.Items).Keys
             .Concat(new LateGroups().Check(facts).Select(finding => finding.About))
             .ToHashSet();
-        var groups = facts.OwnGroups().Where(group => group is { Members: 0, Lag.Records: > 0 } && !ownedOrLate.Contains(group.Lag.Group))
+        var groups = facts.OwnGroups()
+            .Where(group => group is { Members: 0, Lag.Records: > 0 } && !ownedOrLate.Contains(group.Lag.Group))
             .Where(group => !LateGroups.SeemsOwned(facts, group.Lag.Group))
             .OrderByDescending(group => group.Lag.Records)
             .Select(group => $"{group.Lag.Group} (lag {group.Lag.Records})")

@@ -24,11 +24,17 @@ internal sealed class LeaderlessPartitions : ICheck
     }
 
     /// <summary>Names the partitions in order, since brokers list topics in any.</summary>
-    internal static Finding CreatePartitionFinding(Danger danger, string problem, IReadOnlyList<Symptom> symptoms, string remedy)
+    internal static Finding CreatePartitionFinding(
+        Danger danger, string problem, IReadOnlyList<Symptom> symptoms, string remedy)
     {
         var partitions = symptoms.Select(symptom => symptom.Partition).OfType<TopicPartition>().Distinct();
-        var ordered = partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Partition).ToList();
-        return new(danger, $"{problem}: {Checks.Names(ordered.ConvertAll(partition => $"{partition.Topic}-{partition.Partition}"))}.", remedy)
+        var ordered = partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal)
+            .ThenBy(partition => partition.Partition)
+            .ToList();
+        return new(
+            danger,
+            $"{problem}: {Checks.Names(ordered.ConvertAll(partition => $"{partition.Topic}-{partition.Partition}"))}.",
+            remedy)
         {
             Subject = new(SubjectKind.Topic, ordered[0].Topic),
             Symptoms = symptoms,
@@ -42,10 +48,12 @@ internal sealed class MissingReplicas : ICheck
     {
         var symptomsByUnderMinIsr = (
             from partition in facts.Partitions()
-            where partition.State.Leader is not null && partition.State.InSyncReplicas.Count < partition.State.Replicas.Count
+            where partition.State.Leader is not null
+                && partition.State.InSyncReplicas.Count < partition.State.Replicas.Count
             from broker in partition.State.Replicas.Except(partition.State.InSyncReplicas)
             let isUnderMinIsr = partition.State.InSyncReplicas.Count < partition.Topic.MinInSync
-            select (IsUnderMinIsr: isUnderMinIsr, Symptom: new Symptom(SymptomKind.OutOfSync, broker, Partition: partition.Name)))
+            select (IsUnderMinIsr: isUnderMinIsr,
+                Symptom: new Symptom(SymptomKind.OutOfSync, broker, Partition: partition.Name)))
             .ToLookup(entry => entry.IsUnderMinIsr, entry => entry.Symptom);
         if (symptomsByUnderMinIsr[true].ToList() is { Count: > 0 } underMinIsr)
         {
@@ -139,16 +147,17 @@ internal sealed class SilentBrokers : ICheck
 internal sealed class FailedDirectories : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
-        facts.Brokers.SelectMany(broker => broker.Directories.Where(directory => directory.HasFailed).Select(directory =>
-            new Finding(
-                Danger.Serious,
-                $"The log directory {directory.Path} of broker {broker.Id} does not work.",
-                "Repair or replace its disk, and start the broker again.")
-            {
-                About = $"{broker.Id} {directory.Path}",
-                Subject = Subject.Broker(broker.Id),
-                Symptoms = [new(SymptomKind.FailedDirectory, broker.Id, directory.Path)],
-            }));
+        facts.Brokers.SelectMany(
+            broker => broker.Directories.Where(directory => directory.HasFailed).Select(directory =>
+                new Finding(
+                    Danger.Serious,
+                    $"The log directory {directory.Path} of broker {broker.Id} does not work.",
+                    "Repair or replace its disk, and start the broker again.")
+                {
+                    About = $"{broker.Id} {directory.Path}",
+                    Subject = Subject.Broker(broker.Id),
+                    Symptoms = [new(SymptomKind.FailedDirectory, broker.Id, directory.Path)],
+                }));
 }
 
 internal sealed class QuorumWithoutLeader : ICheck
@@ -195,13 +204,15 @@ internal sealed class SilentTier : ICheck
 internal sealed class LeftRecords : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
-        facts.Brokers.Where(broker => broker.LeftTierStore is not null).GroupBy(broker => broker.LeftTierStore).Select(group => new Finding(
-            Danger.Warning,
-            $"Old records of topics are in the tiered storage {group.Key}, and cannot be read: milena.tier.url of these brokers names another one: "
-                + $"{Checks.Names([.. group.Select(broker => $"{broker.Id}")])}.",
-            "Copy all objects from there into the new one without overwriting any. Then delete the file tier.store of each broker, "
-                + "which its log names, and start it again.")
-        { About = group.Key!, Subject = Subject.Broker(group.First().Id) });
+        facts.Brokers.Where(broker => broker.LeftTierStore is not null)
+            .GroupBy(broker => broker.LeftTierStore)
+            .Select(group => new Finding(
+                Danger.Warning,
+                $"Old records of topics are in the tiered storage {group.Key}, and cannot be read: milena.tier.url of these brokers names another one: "
+                    + $"{Checks.Names([.. group.Select(broker => $"{broker.Id}")])}.",
+                "Copy all objects from there into the new one without overwriting any. Then delete the file tier.store of each broker, "
+                    + "which its log names, and start it again.")
+            { About = group.Key!, Subject = Subject.Broker(group.First().Id) });
 }
 
 /// <summary>Says what the doctor cannot see, so that its silence is not taken for health.</summary>

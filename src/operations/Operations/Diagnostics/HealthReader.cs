@@ -4,14 +4,22 @@ using Milena.Model;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Reads the facts behind <see cref="ClusterHealth"/>: one broker's metadata, and what the brokers and the quorum confirm of it.</summary>
-/// <param name="whenUnreachable">Completes when a connection to a broker has failed; null if the client's transport does not tell.</param>
-internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Task>? whenUnreachable = null, TimeSpan? timeout = null)
+/// <summary>
+/// Reads the facts behind <see cref="ClusterHealth"/>: one broker's metadata, and what the brokers and the quorum
+/// confirm of it.
+/// </summary>
+/// <param name="whenUnreachable">
+/// Completes when a connection to a broker has failed; null if the client's transport does not tell.
+/// </param>
+internal sealed class HealthReader(
+    AdminClient admin, Func<BrokerDescription, Task>? whenUnreachable = null, TimeSpan? timeout = null)
 {
     /// <summary>Lets the client connect again, in case only one connection was lost.</summary>
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Long by default, because a slow response is no failure. Evidence of a failure ends the wait sooner.</summary>
+    /// <summary>
+    /// Long by default, because a slow response is no failure. Evidence of a failure ends the wait sooner.
+    /// </summary>
     private readonly TimeSpan _timeout = timeout ?? ResponseTimeout.FromSeconds(20);
 
     private readonly BrokerReader _brokers = new(admin);
@@ -26,14 +34,22 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
     {
         var listed = await admin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
         // A topic that is deleted meanwhile is missing in the response.
-        var described = await admin.DescribeTopicsAsync(listed.Select(topic => topic.Name), cancellation: cancellation).ConfigureAwait(false);
+        var described = await admin.DescribeTopicsAsync(listed.Select(topic => topic.Name), cancellation: cancellation)
+            .ConfigureAwait(false);
         var cluster = await DescribeClusterAsync(includeRights: false, cancellation).ConfigureAwait(false);
-        var facts = await AddBrokerFactsAsync(CreateTopicFacts(described.Values.Values), cluster, ReadBrokerWithAllReplicasAsync, cancellation).ConfigureAwait(false);
+        var facts = await AddBrokerFactsAsync(
+            CreateTopicFacts(described.Values.Values),
+            cluster,
+            ReadBrokerWithAllReplicasAsync,
+            cancellation).ConfigureAwait(false);
         var quorumLeader = facts.QuorumLeader ?? await FindQuorumLeaderAsync(cancellation).ConfigureAwait(false);
         return facts with { QuorumLeader = quorumLeader };
     }
 
-    /// <summary>Asks only the brokers of these topics, and only what the client is allowed to, because brokers record each denial.</summary>
+    /// <summary>
+    /// Asks only the brokers of these topics, and only what the client is allowed to, because brokers record each
+    /// denial.
+    /// </summary>
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public async Task<Facts> ReadAsync(IEnumerable<TopicDescription> topics, CancellationToken cancellation = default)
     {
@@ -45,15 +61,22 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
 
         var cluster = await DescribeClusterAsync(includeRights: true, cancellation).ConfigureAwait(false);
         var mayDescribe = cluster.AuthorizedOperations?.Contains(AclOperation.Describe) != false;
-        var reader = new BrokerReader(admin) { ReadsSettings = cluster.AuthorizedOperations?.Contains(AclOperation.DescribeConfigs) != false };
-        var partitionsByLeader = facts.Partitions().ToLookup(partition => partition.State.Leader, partition => partition.Name);
+        var reader = new BrokerReader(admin)
+        {
+            ReadsSettings = cluster.AuthorizedOperations?.Contains(AclOperation.DescribeConfigs) != false,
+        };
+        var partitionsByLeader = facts.Partitions()
+            .ToLookup(partition => partition.State.Leader, partition => partition.Name);
         var partitionsByBroker = facts.Partitions()
             .SelectMany(partition => partition.State.Replicas, (partition, broker) => (Broker: broker, partition.Name))
             .ToLookup(replica => replica.Broker, replica => replica.Name);
         // If all of them are fenced, the other brokers have to confirm that.
         if (cluster.Brokers.Any(broker => partitionsByBroker.Contains(broker.Id) && !broker.IsFenced))
         {
-            cluster = cluster with { Brokers = [.. cluster.Brokers.Where(broker => partitionsByBroker.Contains(broker.Id))] };
+            cluster = cluster with
+            {
+                Brokers = [.. cluster.Brokers.Where(broker => partitionsByBroker.Contains(broker.Id))],
+            };
         }
 
         facts = await AddBrokerFactsAsync(facts, cluster, ReadOrProbeBrokerAsync, cancellation).ConfigureAwait(false);
@@ -65,20 +88,27 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
         return facts;
 
         Task<BrokerFacts> ReadOrProbeBrokerAsync(int id, CancellationToken deadline) =>
-            mayDescribe ? reader.ReadAsync(id, [.. partitionsByBroker[id]], deadline) : reader.ProbeAsync(id, partitionsByLeader[id], deadline);
+            mayDescribe
+                ? reader.ReadAsync(id, [.. partitionsByBroker[id]], deadline)
+                : reader.ProbeAsync(id, partitionsByLeader[id], deadline);
     }
 
     /// <summary>Reads no topics, and does not ask the quorum.</summary>
     /// <param name="ids">Empty for all brokers.</param>
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
-    public async Task<Facts> ReadDirectoriesAsync(IReadOnlyCollection<int> ids, CancellationToken cancellation = default)
+    public async Task<Facts> ReadDirectoriesAsync(
+        IReadOnlyCollection<int> ids, CancellationToken cancellation = default)
     {
         var cluster = await DescribeClusterAsync(includeRights: false, cancellation).ConfigureAwait(false);
-        var wanted = cluster with { Brokers = [.. cluster.Brokers.Where(broker => ids.Count == 0 || ids.Contains(broker.Id))] };
-        return await AddBrokerFactsAsync(CreateTopicFacts([]), wanted, ReadBrokerWithAllReplicasAsync, cancellation).ConfigureAwait(false);
+        var wanted =
+            cluster with { Brokers = [.. cluster.Brokers.Where(broker => ids.Count == 0 || ids.Contains(broker.Id))] };
+        return await AddBrokerFactsAsync(CreateTopicFacts([]), wanted, ReadBrokerWithAllReplicasAsync, cancellation)
+            .ConfigureAwait(false);
     }
 
-    /// <summary>Whether the first broker that responds hears no quorum leader. False if the client may not ask, and for Kafka.</summary>
+    /// <summary>
+    /// Whether the first broker that responds hears no quorum leader. False if the client may not ask, and for Kafka.
+    /// </summary>
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public async Task<bool> LacksQuorumAsync(CancellationToken cancellation)
     {
@@ -105,22 +135,33 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
         return brokers.Any(broker => broker.IsCutOff) && brokers.All(broker => broker.IsCutOff || !broker.Responds);
     }
 
-    /// <summary>For views of groups. Without a quorum, dead coordinators are not replaced, and requests to them last until their timeout.</summary>
+    /// <summary>
+    /// For views of groups. Without a quorum, dead coordinators are not replaced, and requests to them last until their
+    /// timeout.
+    /// </summary>
     /// <exception cref="ClientException">The quorum has no leader, or the cluster does not respond.</exception>
     public async Task RequireQuorumAsync(string subject, CancellationToken cancellation)
     {
         if (await LacksQuorumAsync(cancellation).ConfigureAwait(false))
         {
-            throw new ClientException(ErrorCode.CoordinatorNotAvailable, $"The state of {subject} is unknown: the metadata quorum has no leader.");
+            throw new ClientException(
+                ErrorCode.CoordinatorNotAvailable,
+                $"The state of {subject} is unknown: the metadata quorum has no leader.");
         }
     }
 
     private static Facts CreateTopicFacts(IEnumerable<TopicDescription> topics) =>
-        new() { At = DateTimeOffset.UtcNow, Topics = [.. topics.Select(topic => new TopicFacts(topic, ReadOnlyDictionary<string, string>.Empty))] };
+        new()
+        {
+            At = DateTimeOffset.UtcNow,
+            Topics = [.. topics.Select(topic => new TopicFacts(topic, ReadOnlyDictionary<string, string>.Empty))],
+        };
 
-    private Task<BrokerFacts> ReadBrokerWithAllReplicasAsync(int id, CancellationToken deadline) => _brokers.ReadAsync(id, sized: null, deadline);
+    private Task<BrokerFacts> ReadBrokerWithAllReplicasAsync(int id, CancellationToken deadline) =>
+        _brokers.ReadAsync(id, sized: null, deadline);
 
-    private async Task<Facts> AddBrokerFactsAsync(Facts facts, ClusterDescription cluster, BrokerRequest request, CancellationToken cancellation)
+    private async Task<Facts> AddBrokerFactsAsync(
+        Facts facts, ClusterDescription cluster, BrokerRequest request, CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(_timeout);
@@ -148,16 +189,19 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
     {
         try
         {
-            return await admin.DescribeClusterAsync(includeFenced: true, includeRights, cancellation).ConfigureAwait(false);
+            return await admin.DescribeClusterAsync(includeFenced: true, includeRights, cancellation)
+                .ConfigureAwait(false);
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnsupportedVersion)
         {
             // Kafka lists fenced brokers from version 4 on.
-            return await admin.DescribeClusterAsync(includeFenced: false, includeRights, cancellation).ConfigureAwait(false);
+            return await admin.DescribeClusterAsync(includeFenced: false, includeRights, cancellation)
+                .ConfigureAwait(false);
         }
     }
 
-    private async Task<BrokerFacts> ReadBrokerAsync(BrokerDescription broker, BrokerRequest request, CancellationToken deadline)
+    private async Task<BrokerFacts> ReadBrokerAsync(
+        BrokerDescription broker, BrokerRequest request, CancellationToken deadline)
     {
         if (broker.IsFenced)
         {
@@ -179,7 +223,9 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
     }
 
     /// <summary>For brokers that do not report the leader themselves, such as Kafka's.</summary>
-    /// <returns>-1 if no leader is found within <see cref="_timeout"/>; null if the cluster does not report it to this client.</returns>
+    /// <returns>
+    /// -1 if no leader is found within <see cref="_timeout"/>; null if the cluster does not report it to this client.
+    /// </returns>
     private async Task<int?> FindQuorumLeaderAsync(CancellationToken cancellation)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

@@ -18,7 +18,8 @@ public enum SymptomKind
 }
 
 /// <summary>What a finding means for the state of the broker, log directory and partition that are named.</summary>
-public sealed record Symptom(SymptomKind Kind, int? Broker = null, string? Directory = null, TopicPartition? Partition = null);
+public sealed record Symptom(
+    SymptomKind Kind, int? Broker = null, string? Directory = null, TopicPartition? Partition = null);
 
 /// <summary>The state of a broker, log directory, topic or partition.</summary>
 public sealed class HealthState(IEnumerable<Symptom> symptoms)

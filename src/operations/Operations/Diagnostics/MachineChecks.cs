@@ -5,7 +5,9 @@ namespace Milena.Operations.Diagnostics;
 
 internal sealed class OpenFiles : ICheck
 {
-    /// <summary>Each partition needs several files, and each connection one. Kafka's manual recommends this limit.</summary>
+    /// <summary>
+    /// Each partition needs several files, and each connection one. Kafka's manual recommends this limit.
+    /// </summary>
     private const long RecommendedLimit = 100_000;
 
     private const long CriticalLimit = 4096;
@@ -41,7 +43,11 @@ internal sealed class RefusedRecords : ICheck
         {
             About = $"{broker.Id} {directory.Path}",
             Subject = Subject.Broker(broker.Id),
-            Symptoms = [new(SymptomKind.DiskFull, broker.Id, directory.Path), .. FindRefusingPartitions(facts, broker, directory)],
+            Symptoms =
+            [
+                new(SymptomKind.DiskFull, broker.Id, directory.Path),
+                .. FindRefusingPartitions(facts, broker, directory),
+            ],
         };
 
     private static bool IsFull(BrokerFacts broker, DirectoryFacts directory)
@@ -67,7 +73,8 @@ internal sealed class RefusedRecords : ICheck
     }
 
     /// <summary>Only leaders refuse, and the reserve is kept for the brokers' own topics.</summary>
-    private static IEnumerable<Symptom> FindRefusingPartitions(Facts facts, BrokerFacts broker, DirectoryFacts directory) => facts.Partitions()
+    private static IEnumerable<Symptom> FindRefusingPartitions(
+        Facts facts, BrokerFacts broker, DirectoryFacts directory) => facts.Partitions()
         .Where(partition => partition.State.Leader == broker.Id && !partition.Topic.Topic.IsInternal)
         .Select(partition => partition.Name)
         .Intersect(directory.Replicas.Where(replica => !replica.IsFuture).Select(replica => replica.Partition))
@@ -100,7 +107,8 @@ internal sealed class FullDisks : ICheck
             {
                 var danger = share < SeriousFreeShare || timeLeft < Day ? Danger.Serious : Danger.Warning;
                 var problem = string.Create(
-                    CultureInfo.InvariantCulture, $"The volume {place} has {share:P0} free{DescribeTimeLeft(timeLeft)}.");
+                    CultureInfo.InvariantCulture,
+                    $"The volume {place} has {share:P0} free{DescribeTimeLeft(timeLeft)}.");
                 yield return new(danger, problem, Remedy) { About = place, Subject = subject };
             }
         }
@@ -148,9 +156,13 @@ internal sealed class FileSystems : ICheck
     private static IEnumerable<Finding> CheckVolume(VolumeFacts data) => data.FileSystem switch
     {
         "tmpfs" or "ramfs" =>
-            [new(Danger.Serious, $"{data.Directory} lies in memory ({data.FileSystem}): a restart of the machine deletes it.", "Move it to a disk.")],
+            [
+                new(Danger.Serious, $"{data.Directory} lies in memory ({data.FileSystem}): a restart of the machine deletes it.", "Move it to a disk."),
+            ],
         "overlay" or "overlayfs" =>
-            [new(Danger.Serious, $"{data.Directory} lies in the container's own layer: it is deleted with the container.", "Mount a volume there.")],
+            [
+                new(Danger.Serious, $"{data.Directory} lies in the container's own layer: it is deleted with the container.", "Mount a volume there."),
+            ],
         "nfs" or "nfs4" or "cifs" or "smb2" or "smb3" =>
         [
             new(
@@ -168,7 +180,8 @@ internal sealed class FreeMemory : ICheck
 
     public IEnumerable<Finding> Check(Facts facts)
     {
-        if (facts.Machine is not { MemoryBytes: { } total and > 0, AvailableBytes: { } free } || free >= total * MinAvailableShare)
+        if (facts.Machine is not { MemoryBytes: { } total and > 0, AvailableBytes: { } free }
+            || free >= total * MinAvailableShare)
         {
             return [];
         }

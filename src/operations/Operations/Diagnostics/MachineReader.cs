@@ -5,7 +5,9 @@ namespace Milena.Operations.Diagnostics;
 /// <summary>Looks at the machine that this program runs on.</summary>
 public static class MachineReader
 {
-    /// <summary>Reads the facts that Linux provides in files. On other systems, only the volume of the data directory is known.</summary>
+    /// <summary>
+    /// Reads the facts that Linux provides in files. On other systems, only the volume of the data directory is known.
+    /// </summary>
     /// <param name="data">A node's data directory; null where it is not known.</param>
     /// <exception cref="DirectoryNotFoundException">There is no such directory.</exception>
     public static MachineFacts Read(string? data) => new(
@@ -26,7 +28,8 @@ public static class MachineReader
 
         var volume = new DriveInfo(path);
         // The path's volume is the longest mount point that is a prefix of the path.
-        var mounted = DriveInfo.GetDrives().Where(drive => IsWithin(path, drive.Name)).MaxBy(drive => drive.Name.Length) ?? volume;
+        var mounted = DriveInfo.GetDrives().Where(drive => IsWithin(path, drive.Name)).MaxBy(drive => drive.Name.Length)
+            ?? volume;
         return new VolumeFacts(path, mounted.DriveFormat, volume.TotalSize, volume.AvailableFreeSpace);
     }
 

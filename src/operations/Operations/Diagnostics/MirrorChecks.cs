@@ -5,20 +5,26 @@ using Milena.Wire;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Finds mirrors whose source is away, partitions that have stopped, and topics that are further behind than the limits allow.</summary>
+/// <summary>
+/// Finds mirrors whose source is away, partitions that have stopped, and topics that are further behind than the limits
+/// allow.
+/// </summary>
 internal sealed class HeldUpMirrors : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) => facts.Mirrors.Items.SelectMany(mirror =>
-        new[] { CheckStoppedPartitions(mirror), CheckLag(mirror, facts) }.OfType<Finding>().Select(finding => WithMirrorSubject(mirror, finding)));
+        new[] { CheckStoppedPartitions(mirror), CheckLag(mirror, facts) }.OfType<Finding>()
+            .Select(finding => WithMirrorSubject(mirror, finding)));
 
     /// <summary>The finding, with the mirror as its subject.</summary>
     internal static Finding WithMirrorSubject(MirrorStatus mirror, Finding finding) =>
         finding with { About = $"{mirror.Name} {finding.About}", Subject = new(SubjectKind.Mirror, mirror.Name) };
 
-    internal static string FormatStatusCommand(MirrorStatus mirror) => $"milena mirror status {Checks.QuoteForShell(mirror.Name)}";
+    internal static string FormatStatusCommand(MirrorStatus mirror) =>
+        $"milena mirror status {Checks.QuoteForShell(mirror.Name)}";
 
     internal static bool HasStoppedEntirely(MirrorStatus mirror) =>
-        GetFetchedTopics(mirror).Any() && GetFetchedTopics(mirror).All(topic => topic.Stopped().Count == topic.Description.PartitionCount);
+        GetFetchedTopics(mirror).Any()
+        && GetFetchedTopics(mirror).All(topic => topic.Stopped().Count == topic.Description.PartitionCount);
 
     private static IEnumerable<MirrorTopicStatus> GetFetchedTopics(MirrorStatus mirror) => mirror.Topics
         .Where(topic => topic.IsFromSource() && !topic.Description.IsPaused)
@@ -28,7 +34,9 @@ internal sealed class HeldUpMirrors : ICheck
     private static Finding? CheckStoppedPartitions(MirrorStatus mirror)
     {
         var stopped = GetFetchedTopics(mirror)
-            .SelectMany(topic => topic.Stopped().Select(partition => (Name: new TopicPartition(topic.Name, partition.Partition), partition.Error)))
+            .SelectMany(
+                topic => topic.Stopped()
+                    .Select(partition => (Name: new TopicPartition(topic.Name, partition.Partition), partition.Error)))
             .ToList();
         if (stopped.Count == 0)
         {
@@ -93,7 +101,10 @@ internal sealed class HeldUpMirrors : ICheck
     }
 }
 
-/// <summary>Finds what a mirror fails to copy beside records, and its notes that need a person, such as writers left on the source.</summary>
+/// <summary>
+/// Finds what a mirror fails to copy beside records, and its notes that need a person, such as writers left on the
+/// source.
+/// </summary>
 internal sealed class IncompleteMirrors : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
@@ -105,7 +116,8 @@ internal sealed class IncompleteMirrors : ICheck
 
     private static Finding? CheckRoundError(MirrorStatus mirror, MirrorRound round)
     {
-        // An unreachable source fails every round, and has its own finding. After the last cutover it may be gone on purpose.
+        // An unreachable source fails every round, and has its own finding. After the last cutover it may be gone on
+        // purpose.
         if (round.Error is not { } error || HeldUpMirrors.HasStoppedEntirely(mirror) || IsCutoverComplete(mirror))
         {
             return null;
@@ -118,18 +130,22 @@ internal sealed class IncompleteMirrors : ICheck
         { About = round.Kind };
     }
 
-    private static bool IsCutoverComplete(MirrorStatus mirror) => mirror.Topics.Count > 0 && mirror.Topics.All(topic => topic.State == MirrorState.Switched);
+    private static bool IsCutoverComplete(MirrorStatus mirror) =>
+        mirror.Topics.Count > 0 && mirror.Topics.All(topic => topic.State == MirrorState.Switched);
 
     private static Finding? CheckRoundWarnings(MirrorStatus mirror, MirrorRound round)
     {
-        var warnings = round.Notes.Where(note => note.IsWarning).OrderBy(note => note.Subject, StringComparer.Ordinal).ToList();
+        var warnings = round.Notes.Where(note => note.IsWarning)
+            .OrderBy(note => note.Subject, StringComparer.Ordinal)
+            .ToList();
         if (warnings is not [var first, .. var others])
         {
             return null;
         }
 
         // A warning that makes a topic fail means that records do not arrive.
-        var failsTopic = mirror.Topics.Any(topic => topic.Health == MirrorHealth.Failing && topic.Problem == first.Text);
+        var failsTopic = mirror.Topics.Any(
+            topic => topic.Health == MirrorHealth.Failing && topic.Problem == first.Text);
         var danger = failsTopic ? Danger.Serious : Danger.Warning;
         var problem = $"The mirror {mirror.Name} warns of {first.Subject}: {Checks.EndSentence(first.Text)}";
         if (others.Count > 0)

@@ -13,8 +13,11 @@ public sealed record CertificateFacts(string Listener, DateTimeOffset End);
 /// <summary>Records that a broker cannot serve.</summary>
 /// <param name="Partition">As <c>topic-0</c>.</param>
 /// <param name="To">Exclusive.</param>
-/// <param name="IsLost">False while the broker tries to get them from another replica; true once it has gone on without them.</param>
-public sealed record DamageFacts(string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas);
+/// <param name="IsLost">
+/// False while the broker tries to get them from another replica; true once it has gone on without them.
+/// </param>
+public sealed record DamageFacts(
+    string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas);
 
 /// <summary>How far a consumer group may be behind.</summary>
 /// <param name="Records">How many unread records it may have; null for any number.</param>
@@ -37,10 +40,14 @@ public sealed record NodeReport
 
     public IReadOnlyList<DamageFacts> Damage { get; init; } = [];
 
-    /// <summary>The schedule partitions that the node leads, and whose deliveries are held up without being paused.</summary>
+    /// <summary>
+    /// The schedule partitions that the node leads, and whose deliveries are held up without being paused.
+    /// </summary>
     public IReadOnlyList<ScheduleFacts> StalledSchedules { get; init; } = [];
 
-    /// <summary>The leader of the metadata quorum; -1 if the node hears none, null from a version that does not report it.</summary>
+    /// <summary>
+    /// The leader of the metadata quorum; -1 if the node hears none, null from a version that does not report it.
+    /// </summary>
     public int? QuorumLeader { get; init; }
 
     /// <summary>Whether the node serves <see cref="NodeReports.Connectors"/>.</summary>

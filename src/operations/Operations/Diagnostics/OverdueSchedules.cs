@@ -2,10 +2,14 @@ using Milena.Operations.Topics;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Finds schedule topics whose deliveries are held up. Brokers leave paused topics out of their reports.</summary>
+/// <summary>
+/// Finds schedule topics whose deliveries are held up. Brokers leave paused topics out of their reports.
+/// </summary>
 internal sealed class OverdueSchedules : ICheck
 {
-    /// <summary>Longer than a failover, and than the default timeout of a transaction that holds back a partition.</summary>
+    /// <summary>
+    /// Longer than a failover, and than the default timeout of a transaction that holds back a partition.
+    /// </summary>
     private static readonly TimeSpan MaxStall = TimeSpan.FromMinutes(2);
 
     public IEnumerable<Finding> Check(Facts facts) => facts.Brokers
@@ -13,13 +17,20 @@ internal sealed class OverdueSchedules : ICheck
         .SelectMany(broker => broker.Report?.StalledSchedules ?? [])
         .Where(partition => partition.Stall > MaxStall)
         .GroupBy(partition => partition.Topic)
-        .Select(topic => CreateFinding(topic.Key, [.. topic.OrderByDescending(partition => partition.Stall).DistinctBy(partition => partition.Partition)]));
+        .Select(
+            topic => CreateFinding(
+                topic.Key,
+                [
+                    .. topic.OrderByDescending(partition => partition.Stall)
+                        .DistinctBy(partition => partition.Partition),
+                ]));
 
     private static Finding CreateFinding(string topic, List<ScheduleFacts> partitions)
     {
         var problem = DescribeStall(topic, partitions);
         var reason = partitions.Select(partition => partition.Problem).FirstOrDefault(text => text is not null);
-        var remedy = "End the transaction that is open in the topic, if there is one. Otherwise the broker is overloaded.";
+        var remedy =
+            "End the transaction that is open in the topic, if there is one. Otherwise the broker is overloaded.";
         if (reason is not null)
         {
             problem = $"{problem} {Checks.EndSentence(reason)}";

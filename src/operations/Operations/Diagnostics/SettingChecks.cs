@@ -32,7 +32,9 @@ internal sealed class NoBrokerToSpare : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
     {
-        var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.MinInSync >= topic.Replicas).Select(topic => topic.Topic.Name).ToList();
+        var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.MinInSync >= topic.Replicas)
+            .Select(topic => topic.Topic.Name)
+            .ToList();
         if (names.Count == 0)
         {
             return [];
@@ -50,7 +52,8 @@ internal sealed class UncleanElections : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
     {
-        var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.Settings.GetValueOrDefault("unclean.leader.election.enable") == "true")
+        var names = facts.Topics.Where(
+            topic => topic.Replicas > 1 && topic.Settings.GetValueOrDefault("unclean.leader.election.enable") == "true")
             .Select(topic => topic.Topic.Name)
             .ToList();
         if (names.Count == 0)
@@ -129,7 +132,8 @@ internal sealed class OpenListeners : ICheck
         var protocolMap = settings.GetValueOrDefault("listener.security.protocol.map") ?? "";
         foreach (var entry in protocolMap.Split(',', StringSplitOptions.TrimEntries))
         {
-            if (entry.Split(':') is [var name, var protocol] && name.Equals(listenerName, StringComparison.OrdinalIgnoreCase))
+            if (entry.Split(':') is [var name, var protocol]
+                && name.Equals(listenerName, StringComparison.OrdinalIgnoreCase))
             {
                 return protocol;
             }

@@ -67,7 +67,9 @@ internal sealed class StalledQueries : ICheck
         { About = query.Id, Subject = new(SubjectKind.Query, query.Id) };
 }
 
-/// <summary>Without this check, connectors, queries and mirrors that cannot be looked at would seem to be healthy.</summary>
+/// <summary>
+/// Without this check, connectors, queries and mirrors that cannot be looked at would seem to be healthy.
+/// </summary>
 internal sealed class SilentServices : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>

@@ -8,7 +8,9 @@ namespace Milena.Operations.Diagnostics;
 /// <param name="Problem">Why the service could not be asked; null if it could.</param>
 public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem = null)
 {
-    /// <summary>Keeps the earlier items while the service does not respond, so that their problems do not seem resolved.</summary>
+    /// <summary>
+    /// Keeps the earlier items while the service does not respond, so that their problems do not seem resolved.
+    /// </summary>
     internal Listing<T> Following(Listing<T> before) => Problem is null ? this : this with { Items = before.Items };
 
     public Listing<TOther> Select<TOther>(Func<T, TOther> change) => new([.. Items.Select(change)], Problem);
@@ -17,7 +19,8 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem = null)
 /// <summary>What the checks need to know of a connector.</summary>
 /// <param name="Since">Since when it retries.</param>
 /// <param name="Group">Null for a source.</param>
-public sealed record ConnectorFacts(string Name, Condition Condition, string? Reason = null, DateTimeOffset? Since = null, string? Group = null)
+public sealed record ConnectorFacts(
+    string Name, Condition Condition, string? Reason = null, DateTimeOffset? Since = null, string? Group = null)
 {
     private const int MaxReasonLength = 500;
 
@@ -46,7 +49,10 @@ public sealed record ConnectorFacts(string Name, Condition Condition, string? Re
     }
 }
 
-/// <summary>What the checks need to know of a persistent query. Not why it has failed: that may show records, which not all may read.</summary>
+/// <summary>
+/// What the checks need to know of a persistent query. Not why it has failed: that may show records, which not all may
+/// read.
+/// </summary>
 public sealed record QueryFacts(string Id, Condition Condition, string? Group = null)
 {
     /// <summary>Null if it has dropped no record. The cause quotes none.</summary>
@@ -71,13 +77,20 @@ public sealed record QueryFacts(string Id, Condition Condition, string? Group = 
     };
 }
 
-/// <summary>The connector or query that reads with a consumer group. Without the group it writes records twice, or skips them.</summary>
+/// <summary>
+/// The connector or query that reads with a consumer group. Without the group it writes records twice, or skips them.
+/// </summary>
 public sealed record GroupOwner(Subject Subject, Condition Condition)
 {
     /// <returns>By the names of the groups.</returns>
-    public static IReadOnlyDictionary<string, GroupOwner> Of(IEnumerable<ConnectorFacts> connectors, IEnumerable<QueryFacts> queries) =>
-        connectors.Select(connector => (connector.Group, Owner: new GroupOwner(new(SubjectKind.Connector, connector.Name), connector.Condition)))
-            .Concat(queries.Select(query => (query.Group, Owner: new GroupOwner(new(SubjectKind.Query, query.Id), query.Condition))))
+    public static IReadOnlyDictionary<string, GroupOwner> Of(
+        IEnumerable<ConnectorFacts> connectors, IEnumerable<QueryFacts> queries) =>
+        connectors.Select(
+            connector => (connector.Group,
+                Owner: new GroupOwner(new(SubjectKind.Connector, connector.Name), connector.Condition)))
+            .Concat(
+                queries.Select(
+                    query => (query.Group, Owner: new GroupOwner(new(SubjectKind.Query, query.Id), query.Condition))))
             .Where(entry => entry.Group is not null)
             .DistinctBy(entry => entry.Group)
             .ToDictionary(entry => entry.Group!, entry => entry.Owner);

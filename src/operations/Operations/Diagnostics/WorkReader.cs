@@ -20,7 +20,10 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
     public bool HasSql => sql() is not null;
 
     public Task<Listing<ConnectorStatus>> ConnectorsAsync(CancellationToken cancellation) =>
-        FetchListingAsync(connect(), (http, within) => new ConnectorAdministration(http, http.BaseAddress!).ListAsync(within), cancellation);
+        FetchListingAsync(
+            connect(),
+            (http, within) => new ConnectorAdministration(http, http.BaseAddress!).ListAsync(within),
+            cancellation);
 
     public Task<Listing<CatalogQuery>> QueriesAsync(CancellationToken cancellation) => FetchListingAsync(
         sql(),

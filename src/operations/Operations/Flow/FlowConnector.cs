@@ -15,17 +15,23 @@ public sealed record FlowConnector(ConnectorStatus Status, IReadOnlyList<string>
 
     /// <exception cref="HttpRequestException">The worker does not respond.</exception>
     /// <exception cref="ServiceException">The worker refuses.</exception>
-    public static async Task<IReadOnlyList<FlowConnector>> ListAsync(HttpClient http, Uri connect, CancellationToken cancellation = default)
+    public static async Task<IReadOnlyList<FlowConnector>> ListAsync(
+        HttpClient http, Uri connect, CancellationToken cancellation = default)
     {
         var worker = new ConnectorAdministration(http, connect);
         var statuses = await worker.ListAsync(cancellation).ConfigureAwait(false);
         var connectors = new FlowConnector?[statuses.Count];
-        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxParallelRequests, CancellationToken = cancellation };
+        var options = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = MaxParallelRequests,
+            CancellationToken = cancellation,
+        };
         await Parallel.ForAsync(0, statuses.Count, options, async (index, stop) =>
         {
             try
             {
-                connectors[index] = new FlowConnector(statuses[index], await worker.ListTopicsAsync(statuses[index].Name, stop).ConfigureAwait(false));
+                connectors[index] = new FlowConnector(
+                    statuses[index], await worker.ListTopicsAsync(statuses[index].Name, stop).ConfigureAwait(false));
             }
             catch (ServiceException e) when (e.IsNotFound)
             {

@@ -5,13 +5,18 @@ namespace Milena.Operations.Flow;
 public sealed record PlacedBox(FlowBox Box, double X, double Y, double Width);
 
 /// <param name="Points">
-/// The path from the right edge of one box to the left edge of another, as pairs of points. The line bends between the two points of a pair.
+/// The path from the right edge of one box to the left edge of another, as pairs of points. The line bends between the
+/// two points of a pair.
 /// </param>
 public sealed record PlacedLine(FlowLine Line, IReadOnlyList<(double X, double Y)> Points);
 
 /// <summary>The positions of a flow's boxes and lines. Records go from left to right, in columns.</summary>
-/// <remarks>Uses Sugiyama's method: assign columns by longest path, order them for few crossings, then place nodes near their neighbours.</remarks>
-public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<PlacedLine> Lines, double Width, double Height)
+/// <remarks>
+/// Uses Sugiyama's method: assign columns by longest path, order them for few crossings, then place nodes near their
+/// neighbours.
+/// </remarks>
+public sealed record FlowLayout(
+    IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<PlacedLine> Lines, double Width, double Height)
 {
     public const double BoxHeight = 46;
 
@@ -21,11 +26,14 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
     private const int Sweeps = 12;
 
     /// <summary>Places the parts of a flow below each other, the worst first.</summary>
-    /// <param name="widthOf">The width that a box needs for its texts. All boxes of a column get that of the widest.</param>
+    /// <param name="widthOf">
+    /// The width that a box needs for its texts. All boxes of a column get that of the widest.
+    /// </param>
     public static FlowLayout Of(FlowMap map, Func<FlowBox, double> widthOf)
     {
         var parts = map.GetConnectedParts().Select(part => (part.Boxes, Graph: new LayeredGraph(part))).ToList();
-        var widths = parts.SelectMany(part => part.Boxes.Select((box, node) => (Column: part.Graph.ColumnOf(node), Width: widthOf(box))))
+        var widths = parts.SelectMany(
+            part => part.Boxes.Select((box, node) => (Column: part.Graph.ColumnOf(node), Width: widthOf(box))))
             .ToLookup(box => box.Column, box => box.Width);
         var columns = new List<(double X, double Width)>();
         var right = -ColumnGap;
@@ -53,7 +61,8 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
                 boxes.Add(new PlacedBox(partBoxes[node], column.X, middles[node] - (BoxHeight / 2), column.Width));
             }
 
-            lines.AddRange(graph.Ways.Select(way => new PlacedLine(way.Line, ComputeLinePoints(graph, way, columns, middles))));
+            lines.AddRange(
+                graph.Ways.Select(way => new PlacedLine(way.Line, ComputeLinePoints(graph, way, columns, middles))));
             bottom = Math.Max(middles.Take(partBoxes.Count).Max() + (BoxHeight / 2), middles.Max());
         }
 

@@ -31,7 +31,8 @@ public sealed record FlowBox(
     double? RecordsPerSecond = null)
 {
     /// <summary>
-    /// The number of unnamed producers in this box, which is named after their topics; 0 if brokers do not know. Null for other boxes.
+    /// The number of unnamed producers in this box, which is named after their topics; 0 if brokers do not know. Null
+    /// for other boxes.
     /// </summary>
     public int? Nameless { get; init; }
 
@@ -85,16 +86,23 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     }
 
     /// <summary>The boxes whose names contain a string, and their neighbours.</summary>
-    public FlowMap Search(string text) => WithNeighbours(box => box.Name.Contains(text, StringComparison.OrdinalIgnoreCase));
+    public FlowMap Search(string text) =>
+        WithNeighbours(box => box.Name.Contains(text, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>The boxes whose names have a prefix, and their neighbours.</summary>
     public FlowMap Within(string prefix) => WithNeighbours(box => Prefixes.Has(box.Name, prefix));
 
-    /// <summary>Makes one box of those that share their kind and prefix. Different conditions, and sources and sinks, stay apart.</summary>
-    /// <param name="within">The prefix that the user has opened: its boxes are folded by their next word. Null for none.</param>
+    /// <summary>
+    /// Makes one box of those that share their kind and prefix. Different conditions, and sources and sinks, stay
+    /// apart.
+    /// </summary>
+    /// <param name="within">
+    /// The prefix that the user has opened: its boxes are folded by their next word. Null for none.
+    /// </param>
     public FlowMap Fold(string? within)
     {
-        var sharedPrefix = Prefixes.Shared([.. Boxes.Select(box => box.Name).Where(name => Prefixes.Has(name, within))], within);
+        var sharedPrefix = Prefixes.Shared(
+            [.. Boxes.Select(box => box.Name).Where(name => Prefixes.Has(name, within))], within);
         var replacements = new Dictionary<string, FlowBox>();
         var idsWithInput = Lines.Select(line => line.To).ToHashSet();
         var groups = Boxes.GroupBy(box => (
@@ -104,7 +112,9 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
             Prefix: Prefixes.Of(box.Name, sharedPrefix)));
         foreach (var group in groups)
         {
-            var folded = group.Key.Prefix is { } prefix && group.Count() >= MinFolded ? FlowBox.Fold(prefix, [.. group]) : null;
+            var folded = group.Key.Prefix is { } prefix && group.Count() >= MinFolded
+                ? FlowBox.Fold(prefix, [.. group])
+                : null;
             foreach (var box in group)
             {
                 replacements[box.Id] = folded ?? box;
@@ -116,7 +126,9 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
             [.. Lines.Select(line => new FlowLine(replacements[line.From].Id, replacements[line.To].Id)).Distinct()]);
     }
 
-    /// <summary>Limits the number of boxes. Keeps those that fail first, then those with the greatest lags and rates.</summary>
+    /// <summary>
+    /// Limits the number of boxes. Keeps those that fail first, then those with the greatest lags and rates.
+    /// </summary>
     public FlowMap Cut(int max) => SelectBoxes(
     [
         .. Boxes.OrderBy(box => box.Condition)
@@ -128,7 +140,8 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     /// <summary>The parts that no line connects, the worst first.</summary>
     internal IEnumerable<FlowMap> GetConnectedParts()
     {
-        var neighbours = Lines.Concat(Lines.Select(line => new FlowLine(line.To, line.From))).ToLookup(line => line.From, line => line.To);
+        var neighbours = Lines.Concat(Lines.Select(line => new FlowLine(line.To, line.From)))
+            .ToLookup(line => line.From, line => line.To);
         var seen = new HashSet<string>();
         // Rates change all the time, and would make the parts change places.
         var worstFirst = this with
@@ -151,12 +164,16 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     private FlowMap WithNeighbours(Func<FlowBox, bool> isWanted)
     {
         var found = Boxes.Where(isWanted).Select(box => box.Id).ToHashSet();
-        var neighbours = Lines.Where(line => found.Contains(line.From) || found.Contains(line.To)).SelectMany(line => new[] { line.From, line.To });
+        var neighbours = Lines.Where(line => found.Contains(line.From) || found.Contains(line.To))
+            .SelectMany(line => new[] { line.From, line.To });
         return SelectBoxes([.. found, .. neighbours]);
     }
 
     private FlowMap SelectBoxes(HashSet<string> ids) =>
-        new([.. Boxes.Where(box => ids.Contains(box.Id))], [.. Lines.Where(line => ids.Contains(line.From) && ids.Contains(line.To))]);
+        new([.. Boxes.Where(box => ids.Contains(box.Id))],
+        [
+            .. Lines.Where(line => ids.Contains(line.From) && ids.Contains(line.To)),
+        ]);
 
     private static HashSet<string> FindReachable(string start, ILookup<string, string> next)
     {

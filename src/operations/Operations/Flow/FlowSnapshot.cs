@@ -20,16 +20,21 @@ public sealed record FlowSnapshot(
     SqlCatalog Sql)
 {
     /// <summary>
-    /// The producers of topics that no connector, query or mirror writes. In other topics, applications cannot be distinguished from those.
+    /// The producers of topics that no connector, query or mirror writes. In other topics, applications cannot be
+    /// distinguished from those.
     /// </summary>
     public IReadOnlyList<FlowProducer> Producers { get; init; } = [];
 
     public IReadOnlyList<MirrorStatus> Mirrors { get; init; } = [];
 
     /// <summary>The default names of the Connect workers' internal topics. No application writes to them.</summary>
-    public static IReadOnlyList<string> TopicsOfWorkers { get; } = ["connect-configs", "connect-offsets", "connect-status"];
+    public static IReadOnlyList<string> TopicsOfWorkers { get; } =
+        ["connect-configs", "connect-offsets", "connect-status"];
 
-    /// <summary>Consumers commit every few seconds and sinks once a minute, so even readers that keep up show a lag of this many seconds.</summary>
+    /// <summary>
+    /// Consumers commit every few seconds and sinks once a minute, so even readers that keep up show a lag of this many
+    /// seconds.
+    /// </summary>
     private const double NormalConsumerLagSeconds = 10;
     private const double NormalSinkLagSeconds = 75;
 
@@ -39,29 +44,46 @@ public sealed record FlowSnapshot(
     /// <param name="sql">Null for no queries.</param>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static async Task<FlowSnapshot> TakeAsync(
-        MilenaClient client, ClusterHistory history, HttpClient http, Uri? connect, SqlClient? sql, CancellationToken cancellation = default)
+        MilenaClient client,
+        ClusterHistory history,
+        HttpClient http,
+        Uri? connect,
+        SqlClient? sql,
+        CancellationToken cancellation = default)
     {
         await new HealthReader(client.Admin).RequireQuorumAsync("the flow", cancellation).ConfigureAwait(false);
         var topics = history.SurveyAsync(cancellation);
-        var connectors = connect is null ? Task.FromResult<IReadOnlyList<FlowConnector>>([]) : FlowConnector.ListAsync(http, connect, cancellation);
+        var connectors = connect is null
+            ? Task.FromResult<IReadOnlyList<FlowConnector>>([])
+            : FlowConnector.ListAsync(http, connect, cancellation);
         var catalog = sql is null ? Task.FromResult(SqlCatalog.Empty) : SqlCatalog.LoadAsync(sql, cancellation);
         var mirrors = client.Admin.SurveyMirrorsAsync(MirrorTimeout, cancellation);
         var groups = await client.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
-        var lags = await client.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false);
+        var lags = await client.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation)
+            .ConfigureAwait(false);
         await Task.WhenAll(topics, connectors, catalog).ConfigureAwait(false);
         var snapshot = new FlowSnapshot(
-            (await topics.ConfigureAwait(false)).Topics, lags, groups, await connectors.ConfigureAwait(false), await catalog.ConfigureAwait(false))
+            (await topics.ConfigureAwait(false)).Topics,
+            lags,
+            groups,
+            await connectors.ConfigureAwait(false),
+            await catalog.ConfigureAwait(false))
         {
             Mirrors = (await mirrors.ConfigureAwait(false)).Items,
         };
         var serviceTopics = snapshot.Connectors.Where(connector => !connector.IsSink)
             .SelectMany(connector => connector.Topics)
             .Concat(snapshot.Sql.Queries.SelectMany(query => snapshot.ResolveTopics(query.Writes)))
-            .Concat(snapshot.Mirrors.SelectMany(mirror => mirror.Topics).Where(topic => !topic.IsWritable()).Select(topic => topic.Name))
+            .Concat(
+                snapshot.Mirrors.SelectMany(mirror => mirror.Topics)
+                    .Where(topic => !topic.IsWritable())
+                    .Select(topic => topic.Name))
             .Concat(TopicsOfWorkers)
             .ToHashSet();
-        var applicationTopics = snapshot.Topics.Where(topic => !topic.IsInternal && !serviceTopics.Contains(topic.Name));
-        var producers = await FlowProducer.ListAsync(client.Admin, applicationTopics, cancellation).ConfigureAwait(false);
+        var applicationTopics = snapshot.Topics.Where(
+            topic => !topic.IsInternal && !serviceTopics.Contains(topic.Name));
+        var producers =
+            await FlowProducer.ListAsync(client.Admin, applicationTopics, cancellation).ConfigureAwait(false);
         return snapshot with { Producers = producers };
     }
 
@@ -77,14 +99,19 @@ public sealed record FlowSnapshot(
             var box = CreateMirrorBox(mirror);
             boxes.Add(box.Id, box);
             AddOutputLines(box, mirror.Topics.Where(topic => topic.IsFromSource()).Select(topic => topic.Name));
-            lines.UnionWith(mirror.Topics.Where(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack)
-                .Select(topic => new FlowLine(AddTopicBox(topic.Name), box.Id)));
+            lines.UnionWith(
+                mirror.Topics.Where(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack)
+                    .Select(topic => new FlowLine(AddTopicBox(topic.Name), box.Id)));
         }
 
         foreach (var connector in Connectors)
         {
             var status = connector.Status;
-            var box = new FlowBox(FlowKind.Connector, status.Name) { Condition = status.Condition, Reason = status.Reason };
+            var box = new FlowBox(FlowKind.Connector, status.Name)
+            {
+                Condition = status.Condition,
+                Reason = status.Reason,
+            };
             if (connector.IsSink)
             {
                 AddReader(box, status.Group, connector.Topics);
@@ -104,9 +131,13 @@ public sealed record FlowSnapshot(
         }
 
         // An application may have hundreds of producers, so producers of the same topics share one box.
-        foreach (var producerGroup in Producers.Where(producer => producer.TransactionalId is null).GroupBy(producer => string.Join(", ", producer.Topics)))
+        foreach (var producerGroup in Producers.Where(producer => producer.TransactionalId is null)
+            .GroupBy(producer => string.Join(", ", producer.Topics)))
         {
-            var box = new FlowBox(FlowKind.Producer, producerGroup.Key) { Nameless = producerGroup.Count(producer => producer.Id is not null) };
+            var box = new FlowBox(FlowKind.Producer, producerGroup.Key)
+            {
+                Nameless = producerGroup.Count(producer => producer.Id is not null),
+            };
             boxes.TryAdd(box.Id, box);
             AddOutputLines(box, producerGroup.First().Topics);
         }
@@ -122,7 +153,9 @@ public sealed record FlowSnapshot(
             AddOutputLines(box, ResolveTopics(query.Writes));
         }
 
-        foreach (var group in Groups.Where(group => !groupsWithBox.Contains(group.Id) && Lags.GetValueOrDefault(group.Id) is { Partitions.Count: > 0 }))
+        foreach (var group in Groups.Where(
+            group =>
+                !groupsWithBox.Contains(group.Id) && Lags.GetValueOrDefault(group.Id) is { Partitions.Count: > 0 }))
         {
             AddReader(
                 new FlowBox(FlowKind.Group, group.Id, group.State),
@@ -144,14 +177,16 @@ public sealed record FlowSnapshot(
             var lag = Lags.GetValueOrDefault(group ?? "")?.Records;
             var inputTopics = topics.ToList();
             // Null while a rate is unknown. The reader then does not count as behind.
-            var perSecond = inputTopics.Select(topic => rates.GetValueOrDefault(topic)).Aggregate((double?)0, (sum, rate) => sum + rate);
+            var perSecond = inputTopics.Select(topic => rates.GetValueOrDefault(topic))
+                .Aggregate((double?)0, (sum, rate) => sum + rate);
             var normalLagSeconds = reader.Kind == FlowKind.Connector ? NormalSinkLagSeconds : NormalConsumerLagSeconds;
             boxes.Add(reader.Id, reader with { Lag = lag, IsBehind = lag > perSecond * normalLagSeconds });
             groupsWithBox.Add(group ?? "");
             lines.UnionWith(inputTopics.Select(topic => new FlowLine(AddTopicBox(topic), reader.Id)));
         }
 
-        void AddOutputLines(FlowBox writer, IEnumerable<string> topics) => lines.UnionWith(topics.Select(topic => new FlowLine(writer.Id, AddTopicBox(topic))));
+        void AddOutputLines(FlowBox writer, IEnumerable<string> topics) =>
+            lines.UnionWith(topics.Select(topic => new FlowLine(writer.Id, AddTopicBox(topic))));
     }
 
     private static FlowBox CreateMirrorBox(MirrorStatus mirror)

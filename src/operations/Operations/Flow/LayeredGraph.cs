@@ -11,7 +11,9 @@ internal sealed class LayeredGraph
     public LayeredGraph(FlowMap map)
     {
         var index = map.Boxes.Select((box, at) => (box.Id, at)).ToDictionary(entry => entry.Id, entry => entry.at);
-        var lines = map.Lines.Where(line => line.From != line.To).Select(line => (line, From: index[line.From], To: index[line.To])).ToList();
+        var lines = map.Lines.Where(line => line.From != line.To)
+            .Select(line => (line, From: index[line.From], To: index[line.To]))
+            .ToList();
         var forward = BreakCycles(map.Boxes.Count, [.. lines.Select(line => (line.From, line.To))]);
         _columnByNode = [.. AssignColumns(map.Boxes.Count, forward)];
         for (var box = 0; box < map.Boxes.Count; box++)
@@ -43,7 +45,9 @@ internal sealed class LayeredGraph
         _nodesByColumn =
         [
             .. Enumerable.Range(0, _columnByNode.Max() + 1)
-                .Select(column => Enumerable.Range(0, _columnByNode.Count).Where(node => _columnByNode[node] == column).ToList())
+                .Select(
+                    column =>
+                        Enumerable.Range(0, _columnByNode.Count).Where(node => _columnByNode[node] == column).ToList())
         ];
     }
 
@@ -133,12 +137,17 @@ internal sealed class LayeredGraph
     }
 
     private double AverageNeighbourMiddles(int node, double[] middles) =>
-        _leftNeighbours[node].Concat(_rightNeighbours[node]).Select(other => middles[other]).DefaultIfEmpty(middles[node]).Average();
+        _leftNeighbours[node].Concat(_rightNeighbours[node])
+            .Select(other => middles[other])
+            .DefaultIfEmpty(middles[node])
+            .Average();
 
     /// <summary>
-    /// Finds the positions nearest to the wanted ones that keep the order and spacing of the nodes. Neighbours that would overlap move together.
+    /// Finds the positions nearest to the wanted ones that keep the order and spacing of the nodes. Neighbours that
+    /// would overlap move together.
     /// </summary>
-    private static void PlaceColumn(List<int> column, List<double> targets, Func<int, double> capacityOf, double[] middles)
+    private static void PlaceColumn(
+        List<int> column, List<double> targets, Func<int, double> capacityOf, double[] middles)
     {
         var offsets = new double[column.Count];
         var offset = 0.0;
@@ -186,7 +195,8 @@ internal sealed class LayeredGraph
         {
             // Two lines cross if their ends are in the opposite order to their starts.
             var places = GetRowsByNode(column + 1);
-            var ends = _nodesByColumn[column].SelectMany(node => _rightNeighbours[node].Select(other => places[other]).Order()).ToList();
+            var ends = _nodesByColumn[column].SelectMany(
+                node => _rightNeighbours[node].Select(other => places[other]).Order()).ToList();
             var counts = new int[places.Count + 1];
             for (var at = 0; at < ends.Count; at++)
             {
@@ -210,7 +220,8 @@ internal sealed class LayeredGraph
     /// <summary>Reverses the lines that close a cycle.</summary>
     private static List<(int From, int To)> BreakCycles(int count, IReadOnlyList<(int From, int To)> lines)
     {
-        var outgoingLines = lines.Select((line, at) => (line, at)).ToLookup(entry => entry.line.From, entry => entry.at);
+        var outgoingLines = lines.Select((line, at) => (line, at))
+            .ToLookup(entry => entry.line.From, entry => entry.at);
         var nodesWithInput = lines.Select(line => line.To).ToHashSet();
         var state = new byte[count];
         var reversed = new HashSet<int>();
@@ -254,7 +265,10 @@ internal sealed class LayeredGraph
         return [.. lines.Select((line, at) => reversed.Contains(at) ? (line.To, line.From) : line)];
     }
 
-    /// <summary>Puts each node one column after its last predecessor. A node without predecessors goes directly before its first successor.</summary>
+    /// <summary>
+    /// Puts each node one column after its last predecessor. A node without predecessors goes directly before its first
+    /// successor.
+    /// </summary>
     private static int[] AssignColumns(int count, IReadOnlyList<(int From, int To)> lines)
     {
         var columns = new int[count];

@@ -4,7 +4,9 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Groups;
 
-/// <summary>Which groups have no coordinator. No broker lists such a group, and a request for it lasts until its timeout.</summary>
+/// <summary>
+/// Which groups have no coordinator. No broker lists such a group, and a request for it lasts until its timeout.
+/// </summary>
 /// <param name="partitions">Those of the offsets topic; empty if the client may not see it.</param>
 internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> partitions, bool lacksQuorum)
 {
@@ -43,10 +45,15 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
     /// <summary>A broker without a quorum may report on groups that it no longer coordinates.</summary>
     public string StateOf(string reported) => lacksQuorum ? "Unknown" : reported;
 
-    /// <summary>Sends requests even without a quorum or coordinator, because the brokers may be alive, or an election may end.</summary>
+    /// <summary>
+    /// Sends requests even without a quorum or coordinator, because the brokers may be alive, or an election may end.
+    /// </summary>
     /// <param name="group">Null for a list of groups.</param>
-    /// <exception cref="ClientException">One of them is missing, and no response has come within <see cref="Timeout"/>.</exception>
-    public async Task<T> RequestAsync<T>(string? group, Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
+    /// <exception cref="ClientException">
+    /// One of them is missing, and no response has come within <see cref="Timeout"/>.
+    /// </exception>
+    public async Task<T> RequestAsync<T>(
+        string? group, Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
         where T : class
     {
         if (!lacksQuorum && (group is null || HasCoordinator(group)))
@@ -54,11 +61,14 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
             return await request(cancellation).ConfigureAwait(false);
         }
 
-        var response = await ResponseTimeout.OrNullAsync<T>(async within => await request(within).ConfigureAwait(false), Timeout, cancellation)
+        var response = await ResponseTimeout.OrNullAsync<T>(
+            async within => await request(within).ConfigureAwait(false), Timeout, cancellation)
             .ConfigureAwait(false);
         var subject = group is null ? "consumer groups" : $"the group '{group}'";
         var cause = lacksQuorum ? NoQuorum : NoLeader;
-        return response ?? throw new ClientException(ErrorCode.CoordinatorNotAvailable, $"The state of {subject} is unknown: {cause}");
+        return response
+            ?? throw new ClientException(
+                ErrorCode.CoordinatorNotAvailable, $"The state of {subject} is unknown: {cause}");
     }
 
     private bool HasCoordinator(string group)
@@ -66,6 +76,7 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
         // Brokers choose the partition by Java's hash code of the name.
         var hash = group.Aggregate(0, (sum, unit) => unchecked((31 * sum) + unit));
         var positive = hash == int.MinValue ? 0 : Math.Abs(hash);
-        return !partitions.Any(partition => partition.Leader is null && partition.Partition == positive % partitions.Count);
+        return !partitions.Any(
+            partition => partition.Leader is null && partition.Partition == positive % partitions.Count);
     }
 }

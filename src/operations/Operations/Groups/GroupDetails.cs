@@ -5,8 +5,11 @@ namespace Milena.Operations.Groups;
 
 /// <summary>A partition that a group reads, or has read.</summary>
 /// <param name="Lag">Null while the group has committed no offset for it.</param>
-/// <param name="Members">The members that read it now. There are several while it moves between members, and in share groups.</param>
-public sealed record GroupPartition(TopicPartition Partition, PartitionLag? Lag, IReadOnlyList<MemberDescription> Members);
+/// <param name="Members">
+/// The members that read it now. There are several while it moves between members, and in share groups.
+/// </param>
+public sealed record GroupPartition(
+    TopicPartition Partition, PartitionLag? Lag, IReadOnlyList<MemberDescription> Members);
 
 /// <summary>A group with all its partitions, by topic and number.</summary>
 public sealed record GroupDetails(GroupDescription Group, GroupLag Lag, IReadOnlyList<GroupPartition> Partitions);
@@ -18,10 +21,12 @@ public static class GroupInspection
     {
         /// <param name="withTimes">Whether to find <see cref="PartitionLag.UnreadSince"/> too.</param>
         /// <exception cref="ClientException">There is no such group, or this client may not see it.</exception>
-        public async Task<GroupDetails> InspectGroupAsync(string group, bool withTimes = false, CancellationToken cancellation = default)
+        public async Task<GroupDetails> InspectGroupAsync(
+            string group, bool withTimes = false, CancellationToken cancellation = default)
         {
             var coordinators = await GroupCoordinators.ReadAsync(client.Admin, cancellation).ConfigureAwait(false);
-            var details = await coordinators.RequestAsync(group, within => client.ReadGroupAsync(group, withTimes, within), cancellation)
+            var details = await coordinators.RequestAsync(
+                group, within => client.ReadGroupAsync(group, withTimes, within), cancellation)
                 .ConfigureAwait(false);
             return details with { Group = details.Group with { State = coordinators.StateOf(details.Group.State) } };
         }
@@ -34,12 +39,15 @@ public static class GroupInspection
             var description = descriptionRequest.Result;
             var lag = lagRequest.Result;
             var lags = lag.Partitions.ToDictionary(partition => partition.Partition);
-            var members = description.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member)))
+            var members = description.Members.SelectMany(
+                member => member.Partitions.Select(partition => (partition, member)))
                 .ToLookup(entry => entry.partition, entry => entry.member);
             var partitions = lags.Keys.Union(members.Select(member => member.Key))
                 .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
                 .ThenBy(partition => partition.Partition)
-                .Select(partition => new GroupPartition(partition, lags.GetValueOrDefault(partition), [.. members[partition]]));
+                .Select(
+                    partition =>
+                        new GroupPartition(partition, lags.GetValueOrDefault(partition), [.. members[partition]]));
             return new GroupDetails(description, lag, [.. partitions]);
         }
     }

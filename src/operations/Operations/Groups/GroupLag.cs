@@ -4,11 +4,15 @@ namespace Milena.Operations.Groups;
 
 /// <summary>How far a group is behind in a partition.</summary>
 /// <param name="Committed">The offset of the next record that the group reads.</param>
-/// <param name="End">The offset of the next record to be written; null if the partition has no leader or is deleted.</param>
-/// <param name="UnreadSince">
-/// The timestamp of the first unread record; null if there is none, it was not requested, or it could not be read in time.
+/// <param name="End">
+/// The offset of the next record to be written; null if the partition has no leader or is deleted.
 /// </param>
-public sealed record PartitionLag(TopicPartition Partition, long Committed, long? End, DateTimeOffset? UnreadSince = null)
+/// <param name="UnreadSince">
+/// The timestamp of the first unread record; null if there is none, it was not requested, or it could not be read in
+/// time.
+/// </param>
+public sealed record PartitionLag(
+    TopicPartition Partition, long Committed, long? End, DateTimeOffset? UnreadSince = null)
 {
     /// <summary>How many records the group has not read yet; null if <see cref="End"/> is null.</summary>
     public long? Records => End is { } end ? Math.Max(0, end - Committed) : null;
@@ -18,10 +22,15 @@ public sealed record PartitionLag(TopicPartition Partition, long Committed, long
 /// <param name="Partitions">All that the group has committed offsets for, by topic and number.</param>
 public sealed record GroupLag(string Group, IReadOnlyList<PartitionLag> Partitions)
 {
-    /// <summary>How many records the group has not read yet, not counting partitions whose end offset is unknown.</summary>
+    /// <summary>
+    /// How many records the group has not read yet, not counting partitions whose end offset is unknown.
+    /// </summary>
     public long Records { get; } = Partitions.Sum(partition => partition.Records ?? 0);
 
-    /// <summary>The lag to show. Null if the group has committed no offset, or seems to have read all while an end offset is unknown.</summary>
+    /// <summary>
+    /// The lag to show. Null if the group has committed no offset, or seems to have read all while an end offset is
+    /// unknown.
+    /// </summary>
     public long? KnownRecords
     {
         get
@@ -31,10 +40,14 @@ public sealed record GroupLag(string Group, IReadOnlyList<PartitionLag> Partitio
         }
     }
 
-    /// <summary>The timestamp of the oldest unread record; null as for <see cref="PartitionLag.UnreadSince"/>.</summary>
+    /// <summary>
+    /// The timestamp of the oldest unread record; null as for <see cref="PartitionLag.UnreadSince"/>.
+    /// </summary>
     public DateTimeOffset? UnreadSince { get; } = Partitions.Min(partition => partition.UnreadSince);
 
-    /// <summary>The age of the oldest unread record: the group's lag in time. Zero if all is read; null if the age is unknown.</summary>
+    /// <summary>
+    /// The age of the oldest unread record: the group's lag in time. Zero if all is read; null if the age is unknown.
+    /// </summary>
     public TimeSpan? Age(DateTimeOffset now)
     {
         if (UnreadSince is { } since)

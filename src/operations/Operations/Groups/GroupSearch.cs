@@ -47,7 +47,9 @@ public sealed record GroupSummary(GroupListing Group, int? Members, GroupLag? La
 /// <param name="Total">How many groups the query finds, on all pages.</param>
 public sealed record GroupPage(IReadOnlyList<GroupSummary> Groups, int Total)
 {
-    /// <summary>The groups of all pages, states and prefixes, without their members. They have lags if the query sorts by lag.</summary>
+    /// <summary>
+    /// The groups of all pages, states and prefixes, without their members. They have lags if the query sorts by lag.
+    /// </summary>
     public IReadOnlyList<GroupSummary> All { get; init; } = [];
 
     /// <summary>Says that groups may be missing, or their states are unknown; null if nothing shows that.</summary>
@@ -59,37 +61,48 @@ public static class GroupSearch
 {
     extension(MilenaClient client)
     {
-        /// <summary>Requests members and lags only for the groups on the page. Sorting by lag needs the lags of all matching groups.</summary>
+        /// <summary>
+        /// Requests members and lags only for the groups on the page. Sorting by lag needs the lags of all matching
+        /// groups.
+        /// </summary>
         /// <exception cref="ClientException">A broker does not list its groups.</exception>
         public async Task<GroupPage> FindGroupsAsync(GroupQuery query, CancellationToken cancellation = default)
         {
             var coordinators = await GroupCoordinators.ReadAsync(client.Admin, cancellation).ConfigureAwait(false);
-            return await coordinators.RequestAsync(group: null, within => client.ReadPageAsync(query, coordinators, within), cancellation)
+            return await coordinators.RequestAsync(
+                group: null, within => client.ReadPageAsync(query, coordinators, within), cancellation)
                 .ConfigureAwait(false);
         }
 
-        private async Task<GroupPage> ReadPageAsync(GroupQuery query, GroupCoordinators coordinators, CancellationToken cancellation)
+        private async Task<GroupPage> ReadPageAsync(
+            GroupQuery query, GroupCoordinators coordinators, CancellationToken cancellation)
         {
             var all = await client.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
             var candidates = all.Select(group => group with { State = coordinators.StateOf(group.State) })
                 .Where(group => group.Id.Contains(query.Text, StringComparison.OrdinalIgnoreCase))
                 .Where(group => MatchesFilter(group.Type, query.Type))
                 .ToList();
-            var found = candidates.FindAll(group => Prefixes.Has(group.Id, query.Prefix) && MatchesFilter(group.State, query.State));
+            var found = candidates.FindAll(
+                group => Prefixes.Has(group.Id, query.Prefix) && MatchesFilter(group.State, query.State));
 
             IReadOnlyDictionary<string, GroupLag>? lags = null;
             if (query.Order == GroupOrder.Lag)
             {
-                lags = await client.LagOfGroupsAsync([.. candidates.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false);
+                lags = await client.LagOfGroupsAsync(
+                    [.. candidates.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false);
             }
 
             var order = Comparer<GroupListing>.Create(ChooseComparison(query.Order, lags));
             var sorted = query.IsDescending ? found.OrderDescending(order) : found.Order(order);
-            var page = sorted.ThenBy(group => group.Id, StringComparer.Ordinal).Skip(query.Skip).Take(query.Take).ToList();
+            var page = sorted.ThenBy(group => group.Id, StringComparer.Ordinal)
+                .Skip(query.Skip)
+                .Take(query.Take)
+                .ToList();
 
             var ids = page.ConvertAll(group => group.Id);
             var described = client.Admin.DescribeGroupsAsync(ids, cancellation: cancellation);
-            var pageLags = await ReadPageLagsAsync(client, ids, lags, query.WithTimes, cancellation).ConfigureAwait(false);
+            var pageLags =
+                await ReadPageLagsAsync(client, ids, lags, query.WithTimes, cancellation).ConfigureAwait(false);
             var descriptions = (await described.ConfigureAwait(false)).Values;
             var summaries = page.ConvertAll(group => new GroupSummary(
                 group, descriptions.GetValueOrDefault(group.Id)?.Members.Count, pageLags.GetValueOrDefault(group.Id)));
@@ -104,7 +117,8 @@ public static class GroupSearch
     private static bool MatchesFilter(string value, string? filter) =>
         filter is null || value.Equals(filter, StringComparison.OrdinalIgnoreCase);
 
-    private static Comparison<GroupListing> ChooseComparison(GroupOrder order, IReadOnlyDictionary<string, GroupLag>? lags)
+    private static Comparison<GroupListing> ChooseComparison(
+        GroupOrder order, IReadOnlyDictionary<string, GroupLag>? lags)
     {
         return order switch
         {

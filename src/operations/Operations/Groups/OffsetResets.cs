@@ -9,35 +9,46 @@ public static class OffsetResets
     extension(MilenaClient client)
     {
         /// <summary>Finds out what a reset would change. Changes nothing.</summary>
-        /// <param name="scopes">The topics and partitions; null for all that the group has committed offsets for.</param>
+        /// <param name="scopes">
+        /// The topics and partitions; null for all that the group has committed offsets for.
+        /// </param>
         /// <exception cref="ClientException">
         /// A topic or partition does not exist or cannot be asked now, or the group has no offsets that could be reset.
         /// </exception>
         public async Task<ResetPlan> PlanResetAsync(
-            string group, ResetTarget target, IReadOnlyCollection<ResetScope>? scopes = null, CancellationToken cancellation = default)
+            string group,
+            ResetTarget target,
+            IReadOnlyCollection<ResetScope>? scopes = null,
+            CancellationToken cancellation = default)
         {
             var offsetsByGroup = await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false);
             var committed = offsetsByGroup.GetValueOrDefault(group);
 
             // If the offsets could not be read, ask again with the call that throws the reason.
             committed ??= await client.Admin.ListGroupOffsetsAsync(group, cancellation).ConfigureAwait(false);
-            var partitions = scopes is null ? [.. committed.Keys] : await ResolvePartitionsAsync(client, scopes, cancellation).ConfigureAwait(false);
+            var partitions = scopes is null
+                ? [.. committed.Keys]
+                : await ResolvePartitionsAsync(client, scopes, cancellation).ConfigureAwait(false);
             if (partitions.Count == 0)
             {
                 throw new ClientException(
-                    ErrorCode.InvalidRequest, $"The group '{group}' has committed no offsets. Name the topics that it is to read.");
+                    ErrorCode.InvalidRequest,
+                    $"The group '{group}' has committed no offsets. Name the topics that it is to read.");
             }
 
             var starts = PartitionOffsets.FindAsync(client, partitions, OffsetSpec.Earliest, cancellation);
             var ends = PartitionOffsets.FindAsync(client, partitions, OffsetSpec.Latest, cancellation);
-            var offsetsAtTime = target.Request is { } request ? PartitionOffsets.FindAsync(client, partitions, request, cancellation) : null;
+            var offsetsAtTime = target.Request is { } request
+                ? PartitionOffsets.FindAsync(client, partitions, request, cancellation)
+                : null;
             await Task.WhenAll(starts, ends, offsetsAtTime ?? Task.CompletedTask).ConfigureAwait(false);
 
             var steps = new List<ResetStep>();
             foreach (var partition in partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal)
                 .ThenBy(partition => partition.Partition))
             {
-                if (!starts.Result.TryGetValue(partition, out var start) || !ends.Result.TryGetValue(partition, out var end))
+                if (!starts.Result.TryGetValue(partition, out var start)
+                    || !ends.Result.TryGetValue(partition, out var end))
                 {
                     throw new ClientException(
                         ErrorCode.LeaderNotAvailable,
@@ -48,7 +59,8 @@ public static class OffsetResets
                 long? offsetAtTime = offsetsAtTime?.Result.TryGetValue(partition, out var found) == true ? found : null;
                 var to = target.ResolveOffset(from, start, end, offsetAtTime)
                     ?? throw new ClientException(
-                        ErrorCode.InvalidRequest, $"The group '{group}' has committed no offset for {partition} that could be shifted.");
+                        ErrorCode.InvalidRequest,
+                        $"The group '{group}' has committed no offset for {partition} that could be shifted.");
                 steps.Add(new ResetStep(partition, from, to, start, end));
             }
 
@@ -73,7 +85,8 @@ public static class OffsetResets
     private static async Task<IReadOnlyCollection<TopicPartition>> ResolvePartitionsAsync(
         MilenaClient client, IReadOnlyCollection<ResetScope> scopes, CancellationToken cancellation)
     {
-        var topics = await client.Admin.DescribeTopicsAsync(scopes.Select(scope => scope.Topic).Distinct(), cancellation: cancellation)
+        var topics = await client.Admin.DescribeTopicsAsync(
+            scopes.Select(scope => scope.Topic).Distinct(), cancellation: cancellation)
             .ConfigureAwait(false);
         topics.ThrowIfFailed();
         var partitions = new HashSet<TopicPartition>();
@@ -83,7 +96,8 @@ public static class OffsetResets
             if (requested?.Where(partition => !existing.Contains(partition)).ToList() is [var missing, ..])
             {
                 throw new ClientException(
-                    ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has no partition {missing}: its last one is {existing.Max()}.");
+                    ErrorCode.UnknownTopicOrPartition,
+                    $"The topic '{topic}' has no partition {missing}: its last one is {existing.Max()}.");
             }
 
             partitions.UnionWith((requested ?? existing).Select(partition => new TopicPartition(topic, partition)));
@@ -92,9 +106,11 @@ public static class OffsetResets
         return partitions;
     }
 
-    private static async Task<(int Members, string Type)> ReadMemberCountAndTypeAsync(MilenaClient client, string group, CancellationToken cancellation)
+    private static async Task<(int Members, string Type)> ReadMemberCountAndTypeAsync(
+        MilenaClient client, string group, CancellationToken cancellation)
     {
-        var described = await client.Admin.DescribeGroupsAsync([group], cancellation: cancellation).ConfigureAwait(false);
+        var described =
+            await client.Admin.DescribeGroupsAsync([group], cancellation: cancellation).ConfigureAwait(false);
         // The group need not exist: a reset creates it.
         if (described.Errors.TryGetValue(group, out var error) && error.Code == ErrorCode.GroupIdNotFound)
         {

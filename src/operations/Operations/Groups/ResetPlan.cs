@@ -20,8 +20,13 @@ public sealed record ResetStep(TopicPartition Partition, long? From, long To, lo
     public long PassedOver => From is { } from ? Math.Max(0, To - Math.Max(from, Start)) : 0;
 }
 
-/// <summary>What a reset of a group's offsets will do: made by <c>PlanResetAsync</c>, shown, and carried out by <c>ResetAsync</c>.</summary>
-/// <param name="Members">The number of members. The group must have none when the plan is executed, because they would not notice the reset.</param>
+/// <summary>
+/// What a reset of a group's offsets will do: made by <c>PlanResetAsync</c>, shown, and carried out by
+/// <c>ResetAsync</c>.
+/// </summary>
+/// <param name="Members">
+/// The number of members. The group must have none when the plan is executed, because they would not notice the reset.
+/// </param>
 public sealed record ResetPlan(string Group, int Members, IReadOnlyList<ResetStep> Steps)
 {
     /// <summary>The group's type as brokers name it; empty if the group does not exist yet.</summary>

@@ -42,13 +42,17 @@ public readonly record struct ResetTarget
         return new(Kind.Offset, offset);
     }
 
-    /// <summary>At the first record with this timestamp or a later one, or at the next record written if there is none.</summary>
+    /// <summary>
+    /// At the first record with this timestamp or a later one, or at the next record written if there is none.
+    /// </summary>
     public static ResetTarget At(DateTimeOffset time) => new(Kind.Time, time: time);
 
     /// <summary>Forward by this number of records, or back if it is negative.</summary>
     public static ResetTarget By(long records) => new(Kind.Shift, records);
 
-    /// <summary>The offset query that this target needs in addition to the start and end offsets; null if none.</summary>
+    /// <summary>
+    /// The offset query that this target needs in addition to the start and end offsets; null if none.
+    /// </summary>
     internal OffsetSpec? Request => _kind == Kind.Time ? OffsetSpec.At(_time) : null;
 
     /// <param name="committed">The committed offset; null if there is none.</param>

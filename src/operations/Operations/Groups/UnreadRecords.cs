@@ -10,7 +10,9 @@ internal static class UnreadRecords
 {
     private const int MaxReaders = 4;
 
-    /// <summary>A group may have thousands of partitions. Only this many are read, those with the greatest lag.</summary>
+    /// <summary>
+    /// A group may have thousands of partitions. Only this many are read, those with the greatest lag.
+    /// </summary>
     private const int MaxPartitions = 256;
 
     /// <summary>As <see cref="MaxPartitions"/>, for each of several groups.</summary>
@@ -19,10 +21,15 @@ internal static class UnreadRecords
     /// <summary>A page does not wait longer for a leader that does not respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(3);
 
-    /// <summary>How often to check whether the reader has reached the end: only transaction markers may be left, which it never receives.</summary>
+    /// <summary>
+    /// How often to check whether the reader has reached the end: only transaction markers may be left, which it never
+    /// receives.
+    /// </summary>
     private static readonly TimeSpan EndCheckInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Fetches about one batch of usual size per partition. Larger batches still arrive whole, one per response.</summary>
+    /// <summary>
+    /// Fetches about one batch of usual size per partition. Larger batches still arrive whole, one per response.
+    /// </summary>
     /// <remarks>Aborted records do not count: a group that skips them would seem late for ever.</remarks>
     private static readonly ConsumerOptions SmallFetchOptions = new()
     {
@@ -43,7 +50,8 @@ internal static class UnreadRecords
                     .OrderByDescending(partition => partition.Records)
                     .Take(maxPartitions))
             .Select(partition => new Place(partition.Partition, partition.Committed, partition.End!.Value));
-        // A consumer has one position per partition, so different offsets in the same partition need separate consumers.
+        // A consumer has one position per partition, so different offsets in the same partition need separate
+        // consumers.
         var readers = places.DistinctBy(place => (place.Partition, place.Offset)).GroupBy(place => place.Partition)
             .SelectMany(partitionPlaces => partitionPlaces.Select((place, reader) => (place, reader)))
             .GroupBy(entry => entry.reader, entry => entry.place);
@@ -52,7 +60,8 @@ internal static class UnreadRecords
             readers,
             new ParallelOptions { MaxDegreeOfParallelism = MaxReaders, CancellationToken = cancellation },
             async (readerPlaces, stopping) =>
-                await ReadTimestampsAsync(client, readerPlaces.ToDictionary(place => place.Partition), times, stopping).ConfigureAwait(false)).ConfigureAwait(false);
+                await ReadTimestampsAsync(client, readerPlaces.ToDictionary(place => place.Partition), times, stopping)
+                    .ConfigureAwait(false)).ConfigureAwait(false);
         return [.. lags.Select(lag => new GroupLag(lag.Group, [.. lag.Partitions.Select(AddTime)]))];
 
         PartitionLag AddTime(PartitionLag lag) =>
@@ -67,7 +76,8 @@ internal static class UnreadRecords
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);
-        await using var consumer = client.CreateConsumer(options: SmallFetchOptions, keys: Nothing.Instance, values: Nothing.Instance);
+        await using var consumer = client.CreateConsumer(
+            options: SmallFetchOptions, keys: Nothing.Instance, values: Nothing.Instance);
         consumer.Assign(pending.ToDictionary(pair => pair.Key, pair => pair.Value.Offset));
         try
         {
@@ -103,7 +113,8 @@ internal static class UnreadRecords
             var next = consumer.NextAsync(timeout.Token).AsTask();
             while (!next.IsCompleted)
             {
-                var completed = await Task.WhenAny(next, Task.Delay(EndCheckInterval, CancellationToken.None)).ConfigureAwait(false);
+                var completed = await Task.WhenAny(next, Task.Delay(EndCheckInterval, CancellationToken.None))
+                    .ConfigureAwait(false);
                 if (completed == next)
                 {
                     break;
@@ -131,7 +142,8 @@ internal static class UnreadRecords
     {
         public static readonly Nothing Instance = new();
 
-        public void Write(bool value, IBufferWriter<byte> destination) => throw new NotSupportedException("Times are read, not written.");
+        public void Write(bool value, IBufferWriter<byte> destination) =>
+            throw new NotSupportedException("Times are read, not written.");
 
         public bool Read(ReadOnlySpan<byte> bytes) => false;
     }

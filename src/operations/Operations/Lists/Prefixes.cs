@@ -6,7 +6,10 @@ public static class Prefixes
     /// <summary>What stands between the words of a name.</summary>
     private const string Separators = ".-_:/ ";
 
-    /// <summary>The next longer prefix of a name, with its separator: <c>shop.eu.</c> for <c>shop.eu.orders</c> within <c>shop.</c>.</summary>
+    /// <summary>
+    /// The next longer prefix of a name, with its separator: <c>shop.eu.</c> for <c>shop.eu.orders</c> within
+    /// <c>shop.</c>.
+    /// </summary>
     /// <param name="within">The prefix that is open. It is ignored for a name that does not begin with it.</param>
     /// <returns>Null if only one word is left.</returns>
     public static string? Of(string name, string? within = null)
@@ -26,7 +29,9 @@ public static class Prefixes
     /// <param name="prefix">Null for any.</param>
     public static bool Has(string name, string? prefix) => name.StartsWith(prefix ?? "", StringComparison.Ordinal);
 
-    /// <summary>The longest prefix that all names share, and at least <paramref name="within"/>. It tells none of them apart.</summary>
+    /// <summary>
+    /// The longest prefix that all names share, and at least <paramref name="within"/>. It tells none of them apart.
+    /// </summary>
     public static string? Shared(IReadOnlyCollection<string> names, string? within)
     {
         while (true)

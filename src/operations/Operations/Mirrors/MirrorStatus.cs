@@ -15,7 +15,9 @@ public enum MirrorHealth
     Behind,
     Paused,
 
-    /// <summary>A broker does not report or has not heard of the source for a while, or the mirror has no topic.</summary>
+    /// <summary>
+    /// A broker does not report or has not heard of the source for a while, or the mirror has no topic.
+    /// </summary>
     Unknown,
 
     /// <summary>Something is not copied until the cause is removed.</summary>
@@ -23,10 +25,18 @@ public enum MirrorHealth
 }
 
 /// <param name="RecordsBehind">Counted by offsets. Null if it is not known, or the topic does not follow.</param>
-/// <param name="TimeBehind">Since the topic last had all records of the source. Null if it is not known, or the topic does not follow.</param>
+/// <param name="TimeBehind">
+/// Since the topic last had all records of the source. Null if it is not known, or the topic does not follow.
+/// </param>
 /// <param name="Problem">What people should know, in sentences.</param>
 public sealed record MirrorTopicStatus(
-    string Name, MirrorState State, MirrorHealth Health, long? RecordsBehind, TimeSpan? TimeBehind, string? Problem, MirrorTopic Description)
+    string Name,
+    MirrorState State,
+    MirrorHealth Health,
+    long? RecordsBehind,
+    TimeSpan? TimeBehind,
+    string? Problem,
+    MirrorTopic Description)
 {
     /// <summary>An older response of the source says nothing about the present.</summary>
     private static readonly TimeSpan MaxResponseAge = TimeSpan.FromSeconds(10);
@@ -52,7 +62,8 @@ public sealed record MirrorTopicStatus(
             { State: MirrorState.Switched } => CreateWithoutLag(topic, MirrorHealth.Switched, topic.Note),
             { State: MirrorState.Sealing } => CreateWithoutLag(topic, MirrorHealth.Switching, topic.Note),
             { IsPaused: true } => CreateWithoutLag(topic, MirrorHealth.Paused, topic.Note),
-            { State: MirrorState.Returning or MirrorState.HandingBack } => CreateWithoutLag(topic, MirrorHealth.Returning, topic.Note),
+            { State: MirrorState.Returning or MirrorState.HandingBack } =>
+                CreateWithoutLag(topic, MirrorHealth.Returning, topic.Note),
             _ => AssessPartitions(topic),
         };
         if (warning is null)
@@ -60,7 +71,13 @@ public sealed record MirrorTopicStatus(
             return status;
         }
 
-        return status with { Health = MirrorHealth.Failing, RecordsBehind = null, TimeBehind = null, Problem = warning };
+        return status with
+        {
+            Health = MirrorHealth.Failing,
+            RecordsBehind = null,
+            TimeBehind = null,
+            Problem = warning,
+        };
     }
 
     private static MirrorTopicStatus AssessPartitions(MirrorTopic topic)
@@ -74,14 +91,18 @@ public sealed record MirrorTopicStatus(
         {
             var unreported = topic.PartitionCount - topic.Partitions.Count;
             return CreateWithoutLag(
-                topic, MirrorHealth.Unknown, $"No leader reports on {unreported} of {topic.PartitionCount} partitions.");
+                topic,
+                MirrorHealth.Unknown,
+                $"No leader reports on {unreported} of {topic.PartitionCount} partitions.");
         }
 
         if (topic.Partitions.FirstOrDefault(partition => RecordsBehindOf(partition) is null) is { } silent)
         {
             var duration = silent.HeardAgo is { } ago ? $"for {ago.TotalSeconds:0} s." : "yet.";
             return CreateWithoutLag(
-                topic, MirrorHealth.Unknown, $"The source has not responded for partition {silent.Partition} {duration}");
+                topic,
+                MirrorHealth.Unknown,
+                $"The source has not responded for partition {silent.Partition} {duration}");
         }
 
         return MeasureLag(topic);
@@ -89,7 +110,8 @@ public sealed record MirrorTopicStatus(
 
     private static MirrorTopicStatus MeasureLag(MirrorTopic topic)
     {
-        var times = topic.Partitions.Select(partition => RecordsBehindOf(partition) == 0 ? TimeSpan.Zero : partition.CaughtUpAgo).ToList();
+        var times = topic.Partitions.Select(
+            partition => RecordsBehindOf(partition) == 0 ? TimeSpan.Zero : partition.CaughtUpAgo).ToList();
         var timeBehind = times.Contains(null) ? null : times.Max();
         var health = timeBehind <= MaxInSyncLag ? MirrorHealth.InStep : MirrorHealth.Behind;
         if (topic.State == MirrorState.CatchingUp)
@@ -112,7 +134,12 @@ public sealed record MirrorTopicStatus(
 /// <param name="Source">The addresses of its source.</param>
 /// <param name="Summary">The result and its reason, in sentences.</param>
 public sealed record MirrorStatus(
-    string Name, string Source, MirrorHealth Health, string Summary, IReadOnlyList<MirrorTopicStatus> Topics, IReadOnlyList<MirrorRound> Rounds,
+    string Name,
+    string Source,
+    MirrorHealth Health,
+    string Summary,
+    IReadOnlyList<MirrorTopicStatus> Topics,
+    IReadOnlyList<MirrorRound> Rounds,
     MirrorDescription Description)
 {
     /// <summary>A copier whose last round is older is stuck.</summary>
@@ -132,18 +159,21 @@ public sealed record MirrorStatus(
         var isCutoverComplete = topics.Count > 0 && topics.TrueForAll(topic => topic.State == MirrorState.Switched);
         List<(MirrorHealth Health, string Text)> findings =
         [
-            .. topics.Where(topic => topic.Health >= MirrorHealth.Unknown).Select(topic => (topic.Health, $"{topic.Name}: {topic.Problem}")),
+            .. topics.Where(topic => topic.Health >= MirrorHealth.Unknown)
+                .Select(topic => (topic.Health, $"{topic.Name}: {topic.Problem}")),
             .. warnings.Select(warning => (MirrorHealth.Failing, $"{warning.Key}: {warning.Value}")),
             AssessRounds(mirror, isCutoverComplete),
             SummarizeTopics(topics, isCutoverComplete),
         ];
         var (health, summary) = findings.Where(finding => finding.Text.Length > 0).MaxBy(finding => finding.Health);
         return new MirrorStatus(
-            mirror.Name, mirror.Settings.GetValueOrDefault("bootstrap.servers") ?? "", health, summary, topics, mirror.Rounds, mirror);
+            mirror.Name, mirror.Settings.GetValueOrDefault("bootstrap.servers") ?? "", health, summary, topics,
+            mirror.Rounds, mirror);
     }
 
     /// <summary>A result as people read it: "in step".</summary>
-    public static string WordsOf(MirrorHealth health) => health == MirrorHealth.InStep ? "in step" : health.ToString().ToLowerInvariant();
+    public static string WordsOf(MirrorHealth health) =>
+        health == MirrorHealth.InStep ? "in step" : health.ToString().ToLowerInvariant();
 
     /// <summary>A broker without a quorum may report on partitions that it no longer leads.</summary>
     internal MirrorStatus WithoutQuorum()
@@ -169,9 +199,12 @@ public sealed record MirrorStatus(
 
     private static Dictionary<string, string> CollectTopicWarnings(MirrorDescription mirror)
     {
-        var switched = mirror.Topics.Where(topic => topic.State >= MirrorState.Switched).Select(topic => topic.Name).ToHashSet();
+        var switched = mirror.Topics.Where(topic => topic.State >= MirrorState.Switched)
+            .Select(topic => topic.Name)
+            .ToHashSet();
         return mirror.Rounds
-            .SelectMany(round => round.Notes.Where(note => note.IsWarning && IsAboutMissingRecords(round, note.Subject)))
+            .SelectMany(
+                round => round.Notes.Where(note => note.IsWarning && IsAboutMissingRecords(round, note.Subject)))
             .DistinctBy(note => note.Subject)
             .ToDictionary(note => note.Subject, note => note.Text);
 
@@ -212,15 +245,20 @@ public sealed record MirrorStatus(
         return (MirrorHealth.InStep, "");
     }
 
-    private static (MirrorHealth Health, string Text) SummarizeTopics(List<MirrorTopicStatus> topics, bool isCutoverComplete)
+    private static (MirrorHealth Health, string Text) SummarizeTopics(
+        List<MirrorTopicStatus> topics, bool isCutoverComplete)
     {
         if (topics.Count == 0)
         {
             return (MirrorHealth.Unknown, "No topic of the source is mirrored.");
         }
 
-        var worst = topics.Select(topic => topic.Health).Where(health => isCutoverComplete || health != MirrorHealth.Switched).Max();
-        var counts = topics.CountBy(topic => topic.Health).OrderBy(pair => pair.Key).Select(pair => $"{pair.Value} {WordsOf(pair.Key)}");
+        var worst = topics.Select(topic => topic.Health)
+            .Where(health => isCutoverComplete || health != MirrorHealth.Switched)
+            .Max();
+        var counts = topics.CountBy(topic => topic.Health)
+            .OrderBy(pair => pair.Key)
+            .Select(pair => $"{pair.Value} {WordsOf(pair.Key)}");
         return (worst, $"Topics: {string.Join(", ", counts)}.");
     }
 }
@@ -231,7 +269,8 @@ public static class MirrorStatuses
     {
         /// <param name="name">Null for all mirrors.</param>
         /// <exception cref="ClientException">There is no such mirror, or the cluster has no mirrors at all.</exception>
-        public async Task<IReadOnlyList<MirrorStatus>> MirrorStatusAsync(string? name = null, CancellationToken cancellation = default)
+        public async Task<IReadOnlyList<MirrorStatus>> MirrorStatusAsync(
+            string? name = null, CancellationToken cancellation = default)
         {
             var mirrors = (await admin.DescribeMirrorsAsync(name, cancellation)).Select(MirrorStatus.Of).ToList();
             if (mirrors.Count > 0 && await new HealthReader(admin).LacksQuorumAsync(cancellation))

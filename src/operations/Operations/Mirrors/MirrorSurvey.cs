@@ -5,10 +5,14 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Mirrors for places that show them beside other things, and that must work on any cluster: checks, metrics, the flow.</summary>
+/// <summary>
+/// Mirrors for places that show them beside other things, and that must work on any cluster: checks, metrics, the flow.
+/// </summary>
 public static class MirrorSurvey
 {
-    /// <returns>No mirrors and no problem where the brokers do not have mirrors, or do not show them to this client.</returns>
+    /// <returns>
+    /// No mirrors and no problem where the brokers do not have mirrors, or do not show them to this client.
+    /// </returns>
     public static async Task<Listing<MirrorStatus>> SurveyMirrorsAsync(
         this AdminClient admin, TimeSpan timeout, CancellationToken cancellation = default)
     {
@@ -22,9 +26,12 @@ public static class MirrorSurvey
         {
             return new([]);
         }
-        catch (Exception e) when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            return new([], e is ClientException ? e.Message : $"the brokers have not responded within {timeout.TotalSeconds} s.");
+            return new(
+                [],
+                e is ClientException ? e.Message : $"the brokers have not responded within {timeout.TotalSeconds} s.");
         }
     }
 
@@ -33,9 +40,13 @@ public static class MirrorSurvey
         topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
 
     /// <summary>Whether clients can write to the topic.</summary>
-    public static bool IsWritable(this MirrorTopicStatus topic) => topic.State is MirrorState.Switched or MirrorState.Returning;
+    public static bool IsWritable(this MirrorTopicStatus topic) =>
+        topic.State is MirrorState.Switched or MirrorState.Returning;
 
-    /// <summary>The time since the topic last had all records of its source, also while the source is away; null if it is not known.</summary>
+    /// <summary>
+    /// The time since the topic last had all records of its source, also while the source is away; null if it is not
+    /// known.
+    /// </summary>
     public static TimeSpan? SinceInStep(this MirrorTopicStatus topic)
     {
         if (topic.TimeBehind is not null || !topic.IsFromSource())
@@ -44,7 +55,8 @@ public static class MirrorSurvey
         }
 
         var partitions = topic.Description.Partitions;
-        var haveAllCaughtUp = partitions.Count(partition => partition.CaughtUpAgo is not null) == topic.Description.PartitionCount;
+        var haveAllCaughtUp = partitions.Count(partition => partition.CaughtUpAgo is not null)
+            == topic.Description.PartitionCount;
         return haveAllCaughtUp ? partitions.Max(partition => partition.CaughtUpAgo) : null;
     }
 

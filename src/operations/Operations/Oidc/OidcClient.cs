@@ -3,7 +3,10 @@ using Milena.Platform;
 
 namespace Milena.Operations.Oidc;
 
-/// <summary>The requests of a registered client to an OpenID Connect provider. Thread-safe. Failures are <see cref="OidcException"/>s.</summary>
+/// <summary>
+/// The requests of a registered client to an OpenID Connect provider. Thread-safe. Failures are
+/// <see cref="OidcException"/>s.
+/// </summary>
 /// <param name="secret">Null for a public client.</param>
 public sealed class OidcClient(string issuer, string clientId, string? secret)
 {
@@ -16,9 +19,12 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
 
     /// <summary>Whether secrets may go to a URL: it has TLS, or is on this machine.</summary>
     public static bool IsSecure(string url) =>
-        Uri.TryCreate(url, UriKind.Absolute, out var parsed) && parsed is { Scheme: "https" } or { Scheme: "http", IsLoopback: true };
+        Uri.TryCreate(url, UriKind.Absolute, out var parsed)
+        && parsed is { Scheme: "https" } or { Scheme: "http", IsLoopback: true };
 
-    /// <summary>Google rejects <c>offline_access</c>, while Entra ID and Okta give no refresh token without it.</summary>
+    /// <summary>
+    /// Google rejects <c>offline_access</c>, while Entra ID and Okta give no refresh token without it.
+    /// </summary>
     public static string DefaultScopes(OidcResponse discovery)
     {
         string[] wanted = ["profile", "email", "offline_access"];
@@ -29,10 +35,12 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
     /// <summary>Reads the discovery document again.</summary>
     public async Task<OidcResponse> DiscoverAsync(CancellationToken cancellation)
     {
-        var discovery = await SendAsync($"{issuer.TrimEnd('/')}/.well-known/openid-configuration", form: null, cancellation);
+        var discovery =
+            await SendAsync($"{issuer.TrimEnd('/')}/.well-known/openid-configuration", form: null, cancellation);
         if (discovery.Required("issuer") != issuer)
         {
-            throw new OidcException($"The identity provider's issuer is '{discovery["issuer"]}', not '{issuer}'. The two must match exactly.");
+            throw new OidcException(
+                $"The identity provider's issuer is '{discovery["issuer"]}', not '{issuer}'. The two must match exactly.");
         }
 
         _discovery = discovery;
@@ -46,11 +54,17 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
 
     /// <returns>The signing keys, as a JSON Web Key Set.</returns>
     public async Task<string> ReadKeysAsync(CancellationToken cancellation) =>
-        (await SendAsync(await GetRequiredEndpointAsync("jwks_uri", cancellation), form: null, cancellation)).ToString();
+        (await SendAsync(await GetRequiredEndpointAsync("jwks_uri", cancellation), form: null, cancellation))
+            .ToString();
 
-    /// <remarks>It cannot be cancelled: the provider may replace the refresh token, and only the response has the new one.</remarks>
+    /// <remarks>
+    /// It cannot be cancelled: the provider may replace the refresh token, and only the response has the new one.
+    /// </remarks>
     public Task<OidcResponse> RefreshAsync(string refreshToken) =>
-        PostAsync("token_endpoint", new() { ["grant_type"] = "refresh_token", ["refresh_token"] = refreshToken }, CancellationToken.None);
+        PostAsync(
+            "token_endpoint",
+            new() { ["grant_type"] = "refresh_token", ["refresh_token"] = refreshToken },
+            CancellationToken.None);
 
     /// <summary>Revokes a refresh token (RFC 7009), if the provider can do that.</summary>
     public async Task RevokeAsync(string? refreshToken)
@@ -58,12 +72,16 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
         const string Endpoint = "revocation_endpoint";
         if (refreshToken is not null && await FindEndpointAsync(Endpoint, CancellationToken.None) is not null)
         {
-            await PostAsync(Endpoint, new() { ["token"] = refreshToken, ["token_type_hint"] = "refresh_token" }, CancellationToken.None);
+            await PostAsync(
+                Endpoint,
+                new() { ["token"] = refreshToken, ["token_type_hint"] = "refresh_token" },
+                CancellationToken.None);
         }
     }
 
     /// <summary>Sends a form with the client's credentials to an endpoint of the discovery document.</summary>
-    public async Task<OidcResponse> PostAsync(string endpoint, Dictionary<string, string> form, CancellationToken cancellation)
+    public async Task<OidcResponse> PostAsync(
+        string endpoint, Dictionary<string, string> form, CancellationToken cancellation)
     {
         var authenticated = new Dictionary<string, string>(form) { ["client_id"] = clientId };
         if (secret is not null)
@@ -79,7 +97,8 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
     {
         var advice = error switch
         {
-            "invalid_client" or "unauthorized_client" => $" Check the id, the secret and the allowed flows of the client '{clientId}'.",
+            "invalid_client" or "unauthorized_client" =>
+                $" Check the id, the secret and the allowed flows of the client '{clientId}'.",
             "invalid_scope" => $" Check the scopes that the client '{clientId}' may request.",
             _ => "",
         };
@@ -87,7 +106,9 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
         return Hide($"The identity provider responds with {error}{detail}.{advice}");
     }
 
-    /// <summary>A text without the client's secret and the given ones. Providers quote requests in their errors.</summary>
+    /// <summary>
+    /// A text without the client's secret and the given ones. Providers quote requests in their errors.
+    /// </summary>
     public string Hide(string text, params string?[] secrets)
     {
         var redactor = new Redactor();
@@ -96,9 +117,11 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
     }
 
     private async Task<string> GetRequiredEndpointAsync(string name, CancellationToken cancellation) =>
-        await FindEndpointAsync(name, cancellation) ?? throw new OidcException($"The identity provider {issuer} has no {name}.");
+        await FindEndpointAsync(name, cancellation)
+        ?? throw new OidcException($"The identity provider {issuer} has no {name}.");
 
-    private async Task<OidcResponse> SendAsync(string url, Dictionary<string, string>? form, CancellationToken cancellation)
+    private async Task<OidcResponse> SendAsync(
+        string url, Dictionary<string, string>? form, CancellationToken cancellation)
     {
         if (!IsSecure(url))
         {
@@ -112,10 +135,16 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
                 : Http.PostAsync(url, new FormUrlEncodedContent(form), cancellation));
             var bytes = await response.Content.ReadAsByteArrayAsync(cancellation);
             var body = OidcResponse.Parse(bytes is [] ? [.. "{}"u8] : bytes);
-            var isTemporary = response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError;
+            var isTemporary =
+                response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError;
             if (form is not null && !isTemporary && body?["error"] is { } error)
             {
-                string?[] sent = [form.GetValueOrDefault("refresh_token"), form.GetValueOrDefault("token"), form.GetValueOrDefault("device_code")];
+                string?[] sent =
+                [
+                    form.GetValueOrDefault("refresh_token"),
+                    form.GetValueOrDefault("token"),
+                    form.GetValueOrDefault("device_code"),
+                ];
                 throw new OidcException(Hide(Explain(error, body["error_description"]), sent), error);
             }
 
@@ -128,9 +157,12 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
             throw new OidcException(
                 $"The identity provider gives no result at {Hide(url)} (status {(int)response.StatusCode}). {advice}");
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        catch (Exception e)
+            when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            var reason = e is HttpRequestException ? e.GetBaseException().Message.TrimEnd('.') : $"no response within {Http.Timeout.TotalSeconds} s";
+            var reason = e is HttpRequestException
+                ? e.GetBaseException().Message.TrimEnd('.')
+                : $"no response within {Http.Timeout.TotalSeconds} s";
             throw new OidcException(Hide($"The identity provider {issuer} cannot be reached: {reason}."));
         }
     }

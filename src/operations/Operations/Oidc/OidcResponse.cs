@@ -11,7 +11,8 @@ public sealed class OidcResponse
     private OidcResponse(JsonElement json) => _json = json;
 
     /// <summary>A member as text; null if it is missing or empty.</summary>
-    public string? this[string name] => _json.TryGetProperty(name, out var value) && value.ToString() is { Length: > 0 } text ? text : null;
+    public string? this[string name] =>
+        _json.TryGetProperty(name, out var value) && value.ToString() is { Length: > 0 } text ? text : null;
 
     /// <returns>Null if the bytes are no JSON object.</returns>
     public static OidcResponse? Parse(byte[] json)
@@ -27,14 +28,16 @@ public sealed class OidcResponse
     }
 
     /// <exception cref="OidcException">The member is missing.</exception>
-    public string Required(string name) => this[name] ?? throw new OidcException($"The identity provider's response has no {name}.");
+    public string Required(string name) =>
+        this[name] ?? throw new OidcException($"The identity provider's response has no {name}.");
 
     /// <summary>Also reads a number that is sent as a string.</summary>
     public TimeSpan? Seconds(string name) =>
         uint.TryParse(this[name], CultureInfo.InvariantCulture, out var seconds) ? TimeSpan.FromSeconds(seconds) : null;
 
-    public bool Lists(string name, string member) => _json.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
-        && list.EnumerateArray().Any(item => item.ToString() == member);
+    public bool Lists(string name, string member) =>
+        _json.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
+            && list.EnumerateArray().Any(item => item.ToString() == member);
 
     public override string ToString() => _json.GetRawText();
 }

@@ -2,7 +2,9 @@ using Milena.Model;
 
 namespace Milena.Operations.Partitions;
 
-/// <summary>Distributes partitions among brokers: evenly, moving few replicas, and across racks if there are enough.</summary>
+/// <summary>
+/// Distributes partitions among brokers: evenly, moving few replicas, and across racks if there are enough.
+/// </summary>
 public static class ReassignmentPlan
 {
     /// <param name="partitions">The current replicas of each partition, the preferred leader first.</param>
@@ -11,23 +13,32 @@ public static class ReassignmentPlan
     /// <returns>The new replicas of those partitions that change.</returns>
     /// <exception cref="ArgumentException">There are fewer brokers than replicas.</exception>
     public static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Make(
-        IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions, IReadOnlyDictionary<int, string?> brokers, int? replicas = null)
+        IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions,
+        IReadOnlyDictionary<int, string?> brokers,
+        int? replicas = null)
     {
         int GetReplicationFactor(IReadOnlyList<int> current) => replicas ?? current.Count;
         var max = partitions.Values.Select(GetReplicationFactor).DefaultIfEmpty().Max();
         if (max > brokers.Count || replicas < 1)
         {
-            throw new ArgumentException($"{brokers.Count} brokers cannot hold {max} replicas of each partition.", nameof(brokers));
+            throw new ArgumentException(
+                $"{brokers.Count} brokers cannot hold {max} replicas of each partition.", nameof(brokers));
         }
 
         // No broker keeps more than its share, so that new brokers get theirs.
-        var share = brokers.Count == 0 ? 0 : (partitions.Values.Sum(GetReplicationFactor) + brokers.Count - 1) / brokers.Count;
+        var share = brokers.Count == 0
+            ? 0
+            : (partitions.Values.Sum(GetReplicationFactor) + brokers.Count - 1) / brokers.Count;
         var replicaCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
         var leaderCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
         var kept = new Dictionary<TopicPartition, List<int>>();
         foreach (var (partition, current) in SortPartitions(partitions))
         {
-            kept[partition] = [.. current.Where(broker => replicaCounts.TryGetValue(broker, out var count) && count < share).Take(GetReplicationFactor(current))];
+            kept[partition] =
+            [
+                .. current.Where(broker => replicaCounts.TryGetValue(broker, out var count) && count < share)
+                    .Take(GetReplicationFactor(current)),
+            ];
             kept[partition].ForEach(broker => replicaCounts[broker]++);
         }
 
@@ -47,7 +58,8 @@ public static class ReassignmentPlan
                 chosen.Add(next);
             }
 
-            // The first replica is the preferred leader. Keep the current one if possible, unless another broker leads far fewer partitions.
+            // The first replica is the preferred leader. Keep the current one if possible, unless another broker leads
+            // far fewer partitions.
             var leader = chosen.MinBy(broker =>
             {
                 var currentLeaderBonus = broker == current[0] ? 1 : 0;
@@ -66,5 +78,6 @@ public static class ReassignmentPlan
 
     private static IEnumerable<KeyValuePair<TopicPartition, IReadOnlyList<int>>> SortPartitions(
         IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions) =>
-        partitions.OrderBy(partition => partition.Key.Topic, StringComparer.Ordinal).ThenBy(partition => partition.Key.Partition);
+        partitions.OrderBy(partition => partition.Key.Topic, StringComparer.Ordinal)
+            .ThenBy(partition => partition.Key.Partition);
 }

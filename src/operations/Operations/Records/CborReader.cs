@@ -11,7 +11,9 @@ namespace Milena.Operations.Records;
 internal static class CborReader
 {
     /// <param name="anyValue">Whether a single number or string is accepted too.</param>
-    /// <returns>Null if the bytes are not one value in CBOR, or have a map whose keys are neither strings nor integers.</returns>
+    /// <returns>
+    /// Null if the bytes are not one value in CBOR, or have a map whose keys are neither strings nor integers.
+    /// </returns>
     public static string? ToJson(byte[] data, bool anyValue)
     {
         // The highest three bits are 4 for an array, and 5 for a map.
@@ -75,13 +77,15 @@ internal static class CborReader
             case CborReaderState.ByteString or CborReaderState.StartIndefiniteLengthByteString:
                 json.WriteBase64StringValue(cbor.ReadByteString());
                 break;
-            case CborReaderState.HalfPrecisionFloat or CborReaderState.SinglePrecisionFloat or CborReaderState.DoublePrecisionFloat:
+            case CborReaderState.HalfPrecisionFloat or CborReaderState.SinglePrecisionFloat
+                or CborReaderState.DoublePrecisionFloat:
                 PackedReader.WriteDouble(cbor.ReadDouble(), json);
                 break;
             case CborReaderState.Boolean:
                 json.WriteBooleanValue(cbor.ReadBoolean());
                 break;
-            case CborReaderState.Null or CborReaderState.SimpleValue when cbor.ReadSimpleValue() is CborSimpleValue.Null or CborSimpleValue.Undefined:
+            case CborReaderState.Null or CborReaderState.SimpleValue when cbor.ReadSimpleValue() is CborSimpleValue.Null
+                or CborSimpleValue.Undefined:
                 json.WriteNullValue();
                 break;
             case var state:

@@ -3,8 +3,13 @@ using System.Numerics;
 
 namespace Milena.Operations.Records;
 
-/// <summary>A decimal number with all its digits: <paramref name="Unscaled"/> divided by 10 to the power of <paramref name="Scale"/>.</summary>
-/// <remarks>Databases and schemas have decimals of 38 digits and more, which <see cref="decimal"/> rounds or refuses.</remarks>
+/// <summary>
+/// A decimal number with all its digits: <paramref name="Unscaled"/> divided by 10 to the power of
+/// <paramref name="Scale"/>.
+/// </summary>
+/// <remarks>
+/// Databases and schemas have decimals of 38 digits and more, which <see cref="decimal"/> rounds or refuses.
+/// </remarks>
 internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
 {
     /// <summary>Limits the work that a record or a condition can cause.</summary>
@@ -15,7 +20,9 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
 
     /// <returns>Null if the number is too long to work with.</returns>
     public static ExactNumber? Of(BigInteger unscaled, long scale) =>
-        Math.Abs(scale) <= MaxDigits && unscaled.GetBitLength() <= 4 * MaxDigits ? new ExactNumber(unscaled, (int)scale) : null;
+        Math.Abs(scale) <= MaxDigits && unscaled.GetBitLength() <= 4 * MaxDigits
+            ? new ExactNumber(unscaled, (int)scale)
+            : null;
 
     /// <summary>Reads a number as JSON and SQL write it.</summary>
     /// <returns>Null if the text is no number, or too long.</returns>
@@ -31,7 +38,8 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
         var exponentAt = text.IndexOfAny('e', 'E');
         if (exponentAt >= 0)
         {
-            if (!int.TryParse(text[(exponentAt + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent))
+            if (!int.TryParse(
+                text[(exponentAt + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent))
             {
                 return null;
             }
@@ -85,7 +93,8 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
     public ExactNumber Ceiling() => RoundToInteger((fraction, _) => Math.Max(fraction.Sign, 0));
 
     /// <summary>Halves are rounded away from zero, as in SQL.</summary>
-    public ExactNumber Round() => RoundToInteger((fraction, unit) => 2 * BigInteger.Abs(fraction) >= unit ? fraction.Sign : 0);
+    public ExactNumber Round() =>
+        RoundToInteger((fraction, unit) => 2 * BigInteger.Abs(fraction) >= unit ? fraction.Sign : 0);
 
     public override string ToString()
     {
@@ -110,7 +119,9 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
     /// <summary>The unscaled value at a scale that is not below the number's own.</summary>
     private BigInteger Rescale(int scale) => scale == Scale ? Unscaled : Unscaled * BigInteger.Pow(10, scale - Scale);
 
-    /// <param name="step">Gets the fraction and the unscaled value of 1, and returns what is added to the whole part.</param>
+    /// <param name="step">
+    /// Gets the fraction and the unscaled value of 1, and returns what is added to the whole part.
+    /// </param>
     private ExactNumber RoundToInteger(Func<BigInteger, BigInteger, int> step)
     {
         var scale = Math.Max(0, Scale);

@@ -18,7 +18,9 @@ internal static class InternalRecords
 
     private delegate void Writing(Utf8JsonWriter json);
 
-    /// <summary>Whether keys and values begin with a type or version, and have the fields of Kafka's own schemas.</summary>
+    /// <summary>
+    /// Whether keys and values begin with a type or version, and have the fields of Kafka's own schemas.
+    /// </summary>
     public static bool IsBinary(string topic) => topic is Offsets or Transactions;
 
     /// <summary>Reads one record of such a topic.</summary>
@@ -52,9 +54,11 @@ internal static class InternalRecords
 
         return type switch
         {
-            LegacyOffsetCommitKey.ApiKey or OffsetCommitKey.ApiKey when OffsetCommitKey.TryRead(body, 0, out var offset) =>
+            LegacyOffsetCommitKey.ApiKey or OffsetCommitKey.ApiKey
+                when OffsetCommitKey.TryRead(body, 0, out var offset) =>
                 ReadOffsetCommit(offset, version, data),
-            GroupMetadataKey.ApiKey when GroupMetadataKey.TryRead(body, 0, out var group) => ReadGroupMetadata(group.Group, version, data),
+            GroupMetadataKey.ApiKey when GroupMetadataKey.TryRead(body, 0, out var group) =>
+                ReadGroupMetadata(group.Group, version, data),
             _ => null,
         };
     }
@@ -94,7 +98,8 @@ internal static class InternalRecords
     /// <returns>Null where it is none of those.</returns>
     public static string? ExplainConnectRecord(string topic, string key, string? value)
     {
-        if (!topic.EndsWith("connect-configs", StringComparison.Ordinal) && !topic.EndsWith("connect-status", StringComparison.Ordinal))
+        if (!topic.EndsWith("connect-configs", StringComparison.Ordinal)
+            && !topic.EndsWith("connect-status", StringComparison.Ordinal))
         {
             return null;
         }
@@ -129,11 +134,14 @@ internal static class InternalRecords
 
     private static string? ExplainRegistryRecord(JsonElement key, JsonElement? value)
     {
-        var subject = key.TryGetProperty("subject", out var named) && named.ValueKind == JsonValueKind.String ? named.GetString() : null;
+        var subject = key.TryGetProperty("subject", out var named) && named.ValueKind == JsonValueKind.String
+            ? named.GetString()
+            : null;
         var scope = subject ?? "all subjects";
         return FindProperty(key, "keytype")?.ToString() switch
         {
-            "SCHEMA" when key.TryGetProperty("version", out var version) => ExplainSchemaVersion(subject, version, value),
+            "SCHEMA" when key.TryGetProperty("version", out var version) =>
+                ExplainSchemaVersion(subject, version, value),
             "CONFIG" => $"{scope}: compatibility {DescribeSetting(value, "compatibilityLevel")}",
             "MODE" => $"{scope}: mode {DescribeSetting(value, "mode")}",
             "DELETE_SUBJECT" => $"{subject} is deleted",
@@ -168,7 +176,8 @@ internal static class InternalRecords
         return null;
     }
 
-    private static (string, string, string?) ReadOffsetCommit(OffsetCommitKey key, short version, ReadOnlyMemory<byte> data)
+    private static (string, string, string?) ReadOffsetCommit(
+        OffsetCommitKey key, short version, ReadOnlyMemory<byte> data)
     {
         var keyJson = BuildJsonObject(json =>
         {
@@ -188,7 +197,8 @@ internal static class InternalRecords
             json.WriteString("metadata", value.Metadata);
             json.WriteString("committed", FormatTimestamp(value.CommitTimestamp));
         });
-        return ($"group {key.Group} has read {key.Topic}-{key.Partition} up to offset {value.Offset}", keyJson, valueJson);
+        return ($"group {key.Group} has read {key.Topic}-{key.Partition} up to offset {value.Offset}", keyJson,
+            valueJson);
     }
 
     private static (string, string, string?) ReadGroupMetadata(string group, short version, ReadOnlyMemory<byte> data)
@@ -230,7 +240,8 @@ internal static class InternalRecords
             return ($"transactional id {id} is forgotten", keyJson, null);
         }
 
-        var state = TransactionStates.ElementAtOrDefault(value.TransactionStatus) ?? $"in state {value.TransactionStatus}";
+        var state = TransactionStates.ElementAtOrDefault(value.TransactionStatus)
+            ?? $"in state {value.TransactionStatus}";
         var valueJson = BuildJsonObject(json =>
         {
             json.WriteString("state", state);
@@ -253,7 +264,8 @@ internal static class InternalRecords
     }
 
     private static string FormatTimestamp(long timestamp) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timestamp, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+        DateTimeOffset.FromUnixTimeMilliseconds(
+            Math.Clamp(timestamp, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
             .ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 
     private static string BuildJsonObject(Writing write)

@@ -7,8 +7,12 @@ namespace Milena.Operations.Records;
 /// <inheritdoc cref="KeyPage{TKey, TValue}"/>
 public sealed record ShownKeyPage(IReadOnlyList<ShownRecord> Records, long Version, long? NextVersion);
 
-/// <summary>Reads and appends the records of single keys, in topics with a key index. Safe for several threads.</summary>
-/// <remarks>A masked key is refused with a <see cref="ClientException"/>: its version would confirm a guess of what is masked.</remarks>
+/// <summary>
+/// Reads and appends the records of single keys, in topics with a key index. Safe for several threads.
+/// </summary>
+/// <remarks>
+/// A masked key is refused with a <see cref="ClientException"/>: its version would confirm a guess of what is masked.
+/// </remarks>
 public sealed class KeyAccess
 {
     private readonly KeyClient _keys;
@@ -26,8 +30,10 @@ public sealed class KeyAccess
     {
         "any" => KeyVersion.Any,
         "none" or "-1" => KeyVersion.None,
-        var number when long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var version) => version,
-        _ => throw new FormatException($"'{text}' is no version: give a number, none for a key without records, or any."),
+        var number when long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var version) =>
+            version,
+        _ => throw new FormatException(
+            $"'{text}' is no version: give a number, none for a key without records, or any."),
     };
 
     /// <summary>Asks by a read, so that the right to read the topic is enough.</summary>
@@ -35,7 +41,8 @@ public sealed class KeyAccess
     {
         try
         {
-            await _keys.ReadPageAsync<byte[], byte[]>(topic, [], maxRecords: 0, cancellation: cancellation).ConfigureAwait(false);
+            await _keys.ReadPageAsync<byte[], byte[]>(topic, [], maxRecords: 0, cancellation: cancellation)
+                .ConfigureAwait(false);
             return true;
         }
         catch (ClientException e) when (e.Code is ErrorCode.InvalidConfig or ErrorCode.UnsupportedVersion)
@@ -45,18 +52,24 @@ public sealed class KeyAccess
     }
 
     /// <summary>Reads a key's version and a page of its committed records.</summary>
-    /// <param name="query">Gives the topic, the formats, and the limits for records and texts. Its start and filters do not count.</param>
+    /// <param name="query">
+    /// Gives the topic, the formats, and the limits for records and texts. Its start and filters do not count.
+    /// </param>
     /// <param name="fromVersion">Null for only the latest record.</param>
-    public async Task<ShownKeyPage> ReadAsync(RecordQuery query, byte[] key, long? fromVersion, CancellationToken cancellation = default)
+    public async Task<ShownKeyPage> ReadAsync(
+        RecordQuery query, byte[] key, long? fromVersion, CancellationToken cancellation = default)
     {
         await ThrowIfMaskedAsync(query.Topic, key, cancellation).ConfigureAwait(false);
         var page = fromVersion is { } from
-            ? await _keys.ReadPageAsync<byte[], byte[]>(query.Topic, key, from, query.MaxRecords, cancellation: cancellation).ConfigureAwait(false)
-            : await _keys.ReadLatestAsync<byte[], byte[]>(query.Topic, key, cancellation: cancellation).ConfigureAwait(false);
+            ? await _keys.ReadPageAsync<byte[], byte[]>(
+                query.Topic, key, from, query.MaxRecords, cancellation: cancellation).ConfigureAwait(false)
+            : await _keys.ReadLatestAsync<byte[], byte[]>(query.Topic, key, cancellation: cancellation)
+                .ConfigureAwait(false);
         var records = new List<ShownRecord>(page.Records.Count);
         foreach (var record in page.Records)
         {
-            var decoded = await _decoder.DecodeAsync(new RawRecord(record), query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
+            var decoded = await _decoder.DecodeAsync(
+                new RawRecord(record), query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
             records.Add(decoded.Cut(query.MaxText));
         }
 
@@ -79,7 +92,8 @@ public sealed class KeyAccess
             await ThrowIfMaskedAsync(topic, key, cancellation).ConfigureAwait(false);
         }
 
-        return await _keys.AppendRecordsAsync(topic, key, expectedVersion, records, appendId: appendId, cancellation: cancellation)
+        return await _keys.AppendRecordsAsync(
+            topic, key, expectedVersion, records, appendId: appendId, cancellation: cancellation)
             .ConfigureAwait(false);
     }
 
@@ -87,7 +101,8 @@ public sealed class KeyAccess
     {
         if (await _decoder.MasksKeyAsync(topic, key, cancellation).ConfigureAwait(false))
         {
-            throw new ClientException(ErrorCode.PolicyViolation, $"The keys of '{topic}' are masked for you, so you cannot look them up.");
+            throw new ClientException(
+                ErrorCode.PolicyViolation, $"The keys of '{topic}' are masked for you, so you cannot look them up.");
         }
     }
 }

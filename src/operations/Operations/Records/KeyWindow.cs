@@ -30,7 +30,8 @@ public sealed record KeyWindow(DateTimeOffset Start, DateTimeOffset? End)
             yield return (bytes[..^8], new KeyWindow(start, null));
         }
 
-        if (topic.EndsWith("-changelog", StringComparison.Ordinal) && ReadPlausibleTime(bytes, fromEnd: 12) is { } stored)
+        if (topic.EndsWith("-changelog", StringComparison.Ordinal)
+            && ReadPlausibleTime(bytes, fromEnd: 12) is { } stored)
         {
             yield return (bytes[..^12], new KeyWindow(stored, null));
         }

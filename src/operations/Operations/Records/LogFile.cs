@@ -15,16 +15,19 @@ public sealed record LogBatch(long Position, RecordBatchHeader Header, string? P
 }
 
 /// <summary>
-/// Reads the files in which brokers keep the records of a partition, also of brokers that do not run. One batch is in memory at a time.
+/// Reads the files in which brokers keep the records of a partition, also of brokers that do not run. One batch is in
+/// memory at a time.
 /// </summary>
 public static class LogFile
 {
     /// <summary>The batches of a file, up to the first byte that cannot be part of one.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public static async IAsyncEnumerable<LogBatch> ReadAsync(string path, [EnumeratorCancellation] CancellationToken cancellation = default)
+    public static async IAsyncEnumerable<LogBatch> ReadAsync(
+        string path, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         // Share write access, because a running broker writes to its newest file.
-        await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        await using var file =
+            new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         await foreach (var batch in ReadAsync(file, () => file.Length, cancellation).ConfigureAwait(false))
         {
             yield return batch;
@@ -40,7 +43,8 @@ public static class LogFile
         var position = 0L;
         while (true)
         {
-            var read = await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+            var read = await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation)
+                .ConfigureAwait(false);
             // Brokers may reserve space behind the last batch.
             if (read == 0 || head.AsSpan(0, read).IndexOfAnyExcept((byte)0) < 0)
             {
@@ -56,14 +60,18 @@ public static class LogFile
             if (RecordBatchHeader.TryRead(head, out var header) != ErrorCode.None)
             {
                 yield return new LogBatch(
-                    position, default, $"There is no batch of the current format (magic {head[RecordBatchHeader.MagicAt]}).");
+                    position,
+                    default,
+                    $"There is no batch of the current format (magic {head[RecordBatchHeader.MagicAt]}).");
                 yield break;
             }
 
             if (header.SizeInBytes > length() - position)
             {
                 yield return new LogBatch(
-                    position, header, $"The batch has {header.SizeInBytes} bytes, and the file only {length() - position} more.");
+                    position,
+                    header,
+                    $"The batch has {header.SizeInBytes} bytes, and the file only {length() - position} more.");
                 yield break;
             }
 
@@ -91,7 +99,11 @@ public static class LogFile
         foreach (var record in RecordsOf(batch, topic, partition))
         {
             decoded.Add(
-                await decoder.DecodeAsync(new RawRecord(record), PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false));
+                await decoder.DecodeAsync(
+                    new RawRecord(record),
+                    PartFormat.Automatic,
+                    PartFormat.Automatic,
+                    cancellation).ConfigureAwait(false));
         }
 
         return decoded;
@@ -106,7 +118,8 @@ public static class LogFile
         try
         {
             if (header.Codec != CompressionCodec.None
-                && !Compression.TryDecompress(header.Codec, payload, Compression.MaxDecompressedBound, out decompressed, out var reason))
+                && !Compression.TryDecompress(
+                    header.Codec, payload, Compression.MaxDecompressedBound, out decompressed, out var reason))
             {
                 throw new FormatException($"The batch cannot be unpacked: {reason}");
             }
@@ -122,14 +135,17 @@ public static class LogFile
                     headers.Add(new(Encoding.UTF8.GetString(name), hasValue ? value.ToArray() : null));
                 }
 
-                var time = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
+                var time = header.TimestampType == TimestampType.LogAppendTime
+                    ? header.MaxTimestamp
+                    : header.BaseTimestamp + record.TimestampDelta;
                 var keyBytes = record.HasKey ? record.Key.ToArray() : null;
                 var valueBytes = record.HasValue ? record.Value.ToArray() : null;
                 records.Add(new ConsumedRecord<byte[], byte[]>(
                     topic,
                     partition,
                     header.BaseOffset + record.OffsetDelta,
-                    DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(time, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
+                    DateTimeOffset.FromUnixTimeMilliseconds(
+                        Math.Clamp(time, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
                     keyBytes,
                     valueBytes,
                     headers));

@@ -56,7 +56,8 @@ internal static class MessagePackReader
                 json.WriteBooleanValue(type == 0xc3);
                 return true;
             case >= 0xc4 and <= 0xc6:
-                return reader.TryTakeNumber(1 << (int)(type - 0xc4), out var length) && reader.TryWriteBytes((long)length, json);
+                return reader.TryTakeNumber(1 << (int)(type - 0xc4), out var length)
+                    && reader.TryWriteBytes((long)length, json);
             case >= 0xc7 and <= 0xc9:
                 // An extension has a type of its own before its bytes.
                 return reader.TryTakeNumber(1 << (int)(type - 0xc7), out var extension)
@@ -68,16 +69,26 @@ internal static class MessagePackReader
                 json.WriteNumberValue(number);
                 return true;
             case >= 0xd0 and <= 0xd3 when reader.TryTakeNumber(1 << (int)(type - 0xd0), out var signed):
-                json.WriteNumberValue(type switch { 0xd0 => (sbyte)signed, 0xd1 => (short)signed, 0xd2 => (int)signed, _ => (long)signed });
+                json.WriteNumberValue(
+                    type switch
+                    {
+                        0xd0 => (sbyte)signed,
+                        0xd1 => (short)signed,
+                        0xd2 => (int)signed,
+                        _ => (long)signed,
+                    });
                 return true;
             case >= 0xd4 and <= 0xd8:
                 return reader.TryTake(1, out _) && reader.TryWriteBytes(1L << (int)(type - 0xd4), json);
             case >= 0xd9 and <= 0xdb:
-                return reader.TryTakeNumber(1 << (int)(type - 0xd9), out var text) && reader.TryWriteText((long)text, json);
+                return reader.TryTakeNumber(1 << (int)(type - 0xd9), out var text)
+                    && reader.TryWriteText((long)text, json);
             case 0xdc or 0xdd:
-                return reader.TryTakeNumber(type == 0xdc ? 2 : 4, out var items) && TryCopyArray(ref reader, json, items, depth);
+                return reader.TryTakeNumber(type == 0xdc ? 2 : 4, out var items)
+                    && TryCopyArray(ref reader, json, items, depth);
             case 0xde or 0xdf:
-                return reader.TryTakeNumber(type == 0xde ? 2 : 4, out var members) && TryCopyMap(ref reader, json, members, depth);
+                return reader.TryTakeNumber(type == 0xde ? 2 : 4, out var members)
+                    && TryCopyMap(ref reader, json, members, depth);
             case >= 0xe0:
                 json.WriteNumberValue((sbyte)type);
                 return true;

@@ -5,7 +5,10 @@ using System.Text.Json;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Reads bytes in sequence and writes them as JSON, for MessagePack. Every length is checked against the remaining bytes.</summary>
+/// <summary>
+/// Reads bytes in sequence and writes them as JSON, for MessagePack. Every length is checked against the remaining
+/// bytes.
+/// </summary>
 /// <remarks>A method returns false if the bytes are not valid in the format.</remarks>
 internal ref struct PackedReader(ReadOnlySpan<byte> data)
 {
@@ -101,7 +104,11 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
             return false;
         }
 
-        WriteDouble(size == sizeof(float) ? BinaryPrimitives.ReadSingleBigEndian(bytes) : BinaryPrimitives.ReadDoubleBigEndian(bytes), json);
+        WriteDouble(
+            size == sizeof(float)
+                ? BinaryPrimitives.ReadSingleBigEndian(bytes)
+                : BinaryPrimitives.ReadDoubleBigEndian(bytes),
+            json);
         return true;
     }
 

@@ -7,7 +7,8 @@ namespace Milena.Operations.Records;
 /// <param name="high">The offset after the last one to search.</param>
 /// <param name="query">Gives the direction, and how much to keep: no more than the whole search returns.</param>
 /// <param name="memory">Counts the found records, also those that the search has taken.</param>
-internal sealed class PartitionSearch(int partition, long low, long high, RecordQuery query, MemoryReservation? memory = null)
+internal sealed class PartitionSearch(
+    int partition, long low, long high, RecordQuery query, MemoryReservation? memory = null)
 {
     private const long MaxWindow = 500_000;
     private const int WindowGrowthFactor = 4;
@@ -15,7 +16,9 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
 
     private readonly bool _isBackwards = query.Start == RecordStart.Newest;
 
-    /// <summary>In the order of offsets. A range is read only while this is empty, so all are of the same range.</summary>
+    /// <summary>
+    /// In the order of offsets. A range is read only while this is empty, so all are of the same range.
+    /// </summary>
     private readonly LinkedList<ShownRecord> _found = new();
 
     private (long From, long To) _window;
@@ -29,7 +32,9 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     private long _recordsRead;
     private long _bytesRead;
 
-    /// <summary>The offset after the newest record that a backward search found in this range and had no space for.</summary>
+    /// <summary>
+    /// The offset after the newest record that a backward search found in this range and had no space for.
+    /// </summary>
     private long? _evictedEndOffset;
 
     public int Partition => partition;
@@ -58,8 +63,8 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     }
 
     /// <summary>
-    /// A bound for the timestamps of the records still to come, in the direction of the search, if the partition is ordered by
-    /// time. Null while unknown.
+    /// A bound for the timestamps of the records still to come, in the direction of the search, if the partition is
+    /// ordered by time. Null while unknown.
     /// </summary>
     public DateTimeOffset? Time => HasFound ? First.Value.Time : _reachedTime;
 
@@ -80,7 +85,8 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     private LinkedListNode<ShownRecord> First => _isBackwards ? _found.Last! : _found.First!;
 
     /// <summary>
-    /// Returns the next offset range to read. Ranges grow, so that a long search takes few steps and a short one reads few records.
+    /// Returns the next offset range to read. Ranges grow, so that a long search takes few steps and a short one reads
+    /// few records.
     /// </summary>
     /// <param name="firstSize">The number of offsets in the first range.</param>
     /// <param name="maxBytes">The size limit of a range, estimated from the records read so far.</param>
@@ -166,7 +172,10 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
         _evictedEndOffset = null;
     }
 
-    /// <summary>Called when the search is stopped. A backward search reads an unfinished range again, because its newest part is missing.</summary>
+    /// <summary>
+    /// Called when the search is stopped. A backward search reads an unfinished range again, because its newest part is
+    /// missing.
+    /// </summary>
     public void Abandon()
     {
         if (_offsetsReadInWindow > 0)

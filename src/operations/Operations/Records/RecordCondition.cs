@@ -3,14 +3,15 @@ using Milena.Operations.Records.Conditions;
 namespace Milena.Operations.Records;
 
 /// <summary>
-/// A condition like SQL's WHERE clause, for records without columns: <c>total * amount &gt; 100 and customer.country in ('CH', 'LI') or
-/// lower(key) like 'test%'</c>.
+/// A condition like SQL's WHERE clause, for records without columns: <c>total * amount &gt; 100 and customer.country in
+/// ('CH', 'LI') or lower(key) like 'test%'</c>.
 /// </summary>
 /// <remarks>
-/// A path leads to a field of the value: <c>items[0].price</c>, <c>customer->country</c>, <c>"odd name"</c>. The first name <c>value</c>, <c>key</c>
-/// or <c>headers</c> chooses a part of the record, and <c>partition</c>, <c>offset</c> and <c>timestamp</c> are the record's own, also as
-/// <c>rowpartition</c>, <c>rowoffset</c> and <c>rowtime</c>; <c>value.offset</c> is a field of that name. Values have the types that each record
-/// gives them: a number is compared as one also where a record has it as text. A comparison with something that is missing does not hold.
+/// A path leads to a field of the value: <c>items[0].price</c>, <c>customer->country</c>, <c>"odd name"</c>. The first
+/// name <c>value</c>, <c>key</c> or <c>headers</c> chooses a part of the record, and <c>partition</c>, <c>offset</c>
+/// and <c>timestamp</c> are the record's own, also as <c>rowpartition</c>, <c>rowoffset</c> and <c>rowtime</c>;
+/// <c>value.offset</c> is a field of that name. Values have the types that each record gives them: a number is compared
+/// as one also where a record has it as text. A comparison with something that is missing does not hold.
 /// </remarks>
 public sealed class RecordCondition
 {

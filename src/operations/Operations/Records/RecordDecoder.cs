@@ -15,11 +15,18 @@ namespace Milena.Operations.Records;
 /// <summary>Turns the bytes of records into what people read. Safe for several threads.</summary>
 /// <param name="registry">Null where there is none: data with a schema is then shown as bytes.</param>
 /// <param name="masks">What is not shown; null for nothing.</param>
-/// <param name="readsWindows">Whether windowed keys are split into key and <see cref="KeyWindow"/>, instead of shown as bytes.</param>
+/// <param name="readsWindows">
+/// Whether windowed keys are split into key and <see cref="KeyWindow"/>, instead of shown as bytes.
+/// </param>
 public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = null, bool readsWindows = false)
 {
-    /// <summary>Non-ASCII letters are not escaped. That is safe, because the text is never put into a page as markup.</summary>
-    internal static readonly JsonWriterOptions PlainJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    /// <summary>
+    /// Non-ASCII letters are not escaped. That is safe, because the text is never put into a page as markup.
+    /// </summary>
+    internal static readonly JsonWriterOptions PlainJson = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private const int MaxJsonDepth = 1000;
 
@@ -30,10 +37,13 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private readonly ConcurrentDictionary<(int? Id, Guid? Guid), KnownSchema> _schemas = new();
     private readonly ConcurrentDictionary<string, TopicMask> _masks = new();
 
-    internal async ValueTask<ShownRecord> DecodeAsync(RawRecord raw, PartFormat keyFormat, PartFormat valueFormat, CancellationToken cancellation)
+    internal async ValueTask<ShownRecord> DecodeAsync(
+        RawRecord raw, PartFormat keyFormat, PartFormat valueFormat, CancellationToken cancellation)
     {
         var record = raw.Record;
-        var mask = masks is null ? null : await GetOrLoadMaskAsync(record.Topic, masks, cancellation).ConfigureAwait(false);
+        var mask = masks is null
+            ? null
+            : await GetOrLoadMaskAsync(record.Topic, masks, cancellation).ConfigureAwait(false);
         IReadOnlyList<ShownHeader> headers = record.Headers.Count == 0 ? [] : DecodeHeaders(record, mask);
         ShownPart? key, value;
         string? meaning;
@@ -50,17 +60,21 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
         else
         {
-            key = await DecodeAndMaskPartAsync(record, isKey: true, keyFormat, mask?.Key, cancellation).ConfigureAwait(false);
-            value = await DecodeAndMaskPartAsync(record, isKey: false, valueFormat, mask?.Value, cancellation).ConfigureAwait(false);
+            key = await DecodeAndMaskPartAsync(record, isKey: true, keyFormat, mask?.Key, cancellation)
+                .ConfigureAwait(false);
+            value = await DecodeAndMaskPartAsync(record, isKey: false, valueFormat, mask?.Value, cancellation)
+                .ConfigureAwait(false);
             meaning = key switch
             {
                 { Format: PartFormat.Json } => InternalRecords.ExplainJsonRecord(record.Topic, key.Text, value?.Text),
-                { Format: PartFormat.Text } => InternalRecords.ExplainConnectRecord(record.Topic, key.Text, value?.Text),
+                { Format: PartFormat.Text } =>
+                    InternalRecords.ExplainConnectRecord(record.Topic, key.Text, value?.Text),
                 _ => null,
             };
         }
 
-        return new ShownRecord(record.Topic, record.Partition, record.Offset, record.Timestamp, key, value, headers, raw.Bytes)
+        return new ShownRecord(
+            record.Topic, record.Partition, record.Offset, record.Timestamp, key, value, headers, raw.Bytes)
         {
             Damage = raw.Damage,
             Meaning = key is { IsMasked: true } || value is { IsMasked: true } ? null : meaning,
@@ -76,7 +90,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
 
         var record = new RawRecord(new ConsumedRecord<byte[], byte[]>(topic, 0, 0, default, key, null, []));
-        var decoded = await DecodeAsync(record, PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false);
+        var decoded =
+            await DecodeAsync(record, PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false);
         return decoded.Key is { IsMasked: true };
     }
 
@@ -109,11 +124,16 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     }
 
     private async ValueTask<ShownPart?> DecodeAndMaskPartAsync(
-        ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, PartMask? mask, CancellationToken cancellation)
+        ConsumedRecord<byte[], byte[]> record,
+        bool isKey,
+        PartFormat format,
+        PartMask? mask,
+        CancellationToken cancellation)
     {
         if (mask is not null)
         {
-            // Where a rule applies, the chosen format does not count: as bytes or text, the data would show its masked fields.
+            // Where a rule applies, the chosen format does not count: as bytes or text, the data would show its masked
+            // fields.
             var part = await DecodePartAsync(record, isKey, PartFormat.Automatic, cancellation).ConfigureAwait(false);
             var withoutHex = part?.Hex is null ? part : part with { Hex = null };
             if (mask.Apply(withoutHex) is { } masked)
@@ -158,7 +178,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         return whole;
     }
 
-    private async ValueTask<ShownPart> DecodeBytesAsync(byte[] bytes, byte[]? header, PartFormat format, CancellationToken cancellation)
+    private async ValueTask<ShownPart> DecodeBytesAsync(
+        byte[] bytes, byte[]? header, PartFormat format, CancellationToken cancellation)
     {
         if (format is not (PartFormat.Automatic or PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema))
         {
@@ -168,7 +189,9 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         if ((header is null || !SchemaFrame.TryRead(header, SchemaFormat.Avro, out var frame, out _))
             && !SchemaFrame.TryRead(bytes, SchemaFormat.Avro, out frame, out _))
         {
-            return format == PartFormat.Automatic ? DecodeWithGuessedFormat(bytes) : ShowAsHex(bytes, "No id of a schema stands before the data or in a header.");
+            return format == PartFormat.Automatic
+                ? DecodeWithGuessedFormat(bytes)
+                : ShowAsHex(bytes, "No id of a schema stands before the data or in a header.");
         }
 
         var schema = await GetOrLoadSchemaAsync(frame!, cancellation).ConfigureAwait(false);
@@ -177,7 +200,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             return DecodeWithSchema(bytes, header, registered, schema);
         }
 
-        // An 8-byte number may also begin with a zero byte. If the registry supplies no schema, assume that it is a number.
+        // An 8-byte number may also begin with a zero byte. If the registry supplies no schema, assume that it is a
+        // number.
         if (header is null && bytes.Length == sizeof(long) && format == PartFormat.Automatic)
         {
             return DecodeWithGuessedFormat(bytes) with { IsUnread = !schema.IsUnknown };
@@ -194,7 +218,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private static byte[]? FindHeader(ConsumedRecord<byte[], byte[]> record, string name) =>
         record.Headers.LastOrDefault(header => header.Key == name).Value;
 
-    private static ShownPart DecodeWithSchema(byte[] bytes, byte[]? header, RegisteredSchema registered, KnownSchema schema)
+    private static ShownPart DecodeWithSchema(
+        byte[] bytes, byte[]? header, RegisteredSchema registered, KnownSchema schema)
     {
         var format = RecordWriter.FormatOf(registered);
         try
@@ -222,8 +247,16 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
                 reader.Read(payload, json);
             }
 
-            var text = Texts.OfJson(format == PartFormat.Protobuf ? Base64Decimals.ToNumbers(buffer.WrittenSpan, shape) : buffer.WrittenSpan);
-            return new ShownPart(format, text, bytes.Length) { SchemaId = registered.Id, SchemaName = registered.Schema.Name, Shape = shape };
+            var text = Texts.OfJson(
+                format == PartFormat.Protobuf
+                    ? Base64Decimals.ToNumbers(buffer.WrittenSpan, shape)
+                    : buffer.WrittenSpan);
+            return new ShownPart(format, text, bytes.Length)
+            {
+                SchemaId = registered.Id,
+                SchemaName = registered.Schema.Name,
+                Shape = shape,
+            };
         }
         catch (Exception e) when (e is FormatException or InvalidOperationException or JsonException)
         {
@@ -254,7 +287,10 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         var name = frame.Id is { } number ? $"schema {number}" : $"schema {frame.Guid}";
         if (registry is null)
         {
-            return new KnownSchema(null, $"The data names {name}, and there is no schema registry to ask.") { LacksResponse = true };
+            return new KnownSchema(null, $"The data names {name}, and there is no schema registry to ask.")
+            {
+                LacksResponse = true,
+            };
         }
 
         try
@@ -299,8 +335,10 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         PartFormat.Text => new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length),
         PartFormat.Json => DecodeAsJson(bytes),
         PartFormat.Base64 => new ShownPart(format, Convert.ToBase64String(bytes), bytes.Length),
-        PartFormat.Integer or PartFormat.Decimal => ReadNumber(bytes, format) ?? ShowAsHex(bytes, $"{bytes.Length} bytes are no such number."),
-        PartFormat.MessagePack or PartFormat.Cbor => ReadPacked(bytes, format, anyValue: true) ?? ShowAsHex(bytes, $"The data is no {format}."),
+        PartFormat.Integer or PartFormat.Decimal =>
+            ReadNumber(bytes, format) ?? ShowAsHex(bytes, $"{bytes.Length} bytes are no such number."),
+        PartFormat.MessagePack or PartFormat.Cbor =>
+            ReadPacked(bytes, format, anyValue: true) ?? ShowAsHex(bytes, $"The data is no {format}."),
         _ => ShowAsHex(bytes, null),
     };
 
@@ -319,7 +357,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         new(PartFormat.Hex, Convert.ToHexStringLower(bytes), bytes.Length) { Problem = problem };
 
     /// <param name="anyValue">
-    /// Whether to accept values other than an object or array. Nearly any bytes are a valid number or string in these formats.
+    /// Whether to accept values other than an object or array. Nearly any bytes are a valid number or string in these
+    /// formats.
     /// </param>
     private static ShownPart? ReadPacked(byte[] bytes, PartFormat format, bool anyValue)
     {
@@ -359,7 +398,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             2 when wanted != PartFormat.Decimal => (BinaryPrimitives.ReadInt16BigEndian(bytes), double.NaN),
             // Four bytes are read as a float only on request: integers and floats look too alike to guess.
             4 =>
-                (BinaryPrimitives.ReadInt32BigEndian(bytes), wanted == PartFormat.Decimal ? BinaryPrimitives.ReadSingleBigEndian(bytes) : double.NaN),
+                (BinaryPrimitives.ReadInt32BigEndian(bytes),
+                    wanted == PartFormat.Decimal ? BinaryPrimitives.ReadSingleBigEndian(bytes) : double.NaN),
             8 => (BinaryPrimitives.ReadInt64BigEndian(bytes), BinaryPrimitives.ReadDoubleBigEndian(bytes)),
             _ => null,
         };
@@ -369,7 +409,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
 
         // The bits of a typical double make a huge integer, and those of a typical integer a tiny double.
-        var isDecimal = wanted == PartFormat.Decimal || (wanted is null && Math.Abs(number) is >= minTypicalDouble and <= maxTypicalDouble);
+        var isDecimal = wanted == PartFormat.Decimal
+            || (wanted is null && Math.Abs(number) is >= minTypicalDouble and <= maxTypicalDouble);
         if (!isDecimal)
         {
             return new ShownPart(PartFormat.Integer, integer.ToString(CultureInfo.InvariantCulture), bytes.Length);
@@ -377,7 +418,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
 
         if (bytes.Length == sizeof(float))
         {
-            return new ShownPart(PartFormat.Decimal, ((float)number).ToString(CultureInfo.InvariantCulture), bytes.Length);
+            return new ShownPart(
+                PartFormat.Decimal, ((float)number).ToString(CultureInfo.InvariantCulture), bytes.Length);
         }
 
         return new ShownPart(PartFormat.Decimal, number.ToString(CultureInfo.InvariantCulture), bytes.Length);
@@ -390,7 +432,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         private readonly long _loadedAtMs = Environment.TickCount64;
 
         /// <summary>Whether the registry is to be asked again: it may respond, or have the schema, by now.</summary>
-        public bool IsOutdated => Schema is null && Environment.TickCount64 - _loadedAtMs > FailureCacheTime.TotalMilliseconds;
+        public bool IsOutdated =>
+            Schema is null && Environment.TickCount64 - _loadedAtMs > FailureCacheTime.TotalMilliseconds;
 
         /// <summary>No registry has responded.</summary>
         public bool LacksResponse { get; init; }
@@ -398,10 +441,11 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         /// <summary>The registry has responded that it has no such schema.</summary>
         public bool IsUnknown { get; init; }
 
-        public (IJsonReader Reader, SchemaShape Shape) GetOrCreateReader(IReadOnlyList<int> messageIndexes) => _readers.GetOrAdd(
-            string.Join(',', messageIndexes),
-            static (_, state) => CreateReader(state.Schema, state.Indexes),
-            (Schema: Schema!, Indexes: messageIndexes));
+        public (IJsonReader Reader, SchemaShape Shape) GetOrCreateReader(IReadOnlyList<int> messageIndexes) =>
+            _readers.GetOrAdd(
+                string.Join(',', messageIndexes),
+                static (_, state) => CreateReader(state.Schema, state.Indexes),
+                (Schema: Schema!, Indexes: messageIndexes));
 
         private static (IJsonReader, SchemaShape) CreateReader(RegisteredSchema registered, IReadOnlyList<int> indexes)
         {
@@ -410,7 +454,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
                 AvroSchema avro => new AvroJsonCodec(avro.Type, isPlain: true),
                 _ => registered.Schema.CreateJsonCodec(indexes),
             };
-            return (reader, new SchemaShape(registered, (registered.Schema as ProtobufSchema)?.GetMessageShape(indexes)));
+            return (reader,
+                new SchemaShape(registered, (registered.Schema as ProtobufSchema)?.GetMessageShape(indexes)));
         }
     }
 }

@@ -10,12 +10,21 @@ public static class RecordExport
 {
     public const string CsvHead = "partition,offset,time,key,value,headers\r\n";
 
-    /// <summary>The characters that start a formula in a spreadsheet. The last four are their full-width forms.</summary>
+    /// <summary>
+    /// The characters that start a formula in a spreadsheet. The last four are their full-width forms.
+    /// </summary>
     private const string FormulaStarts = "=+-@\uff1d\uff0b\uff0d\uff20";
 
-    private static readonly JsonWriterOptions Lenient = new() { Encoder = RecordDecoder.PlainJson.Encoder, SkipValidation = true };
+    private static readonly JsonWriterOptions Lenient = new()
+    {
+        Encoder = RecordDecoder.PlainJson.Encoder,
+        SkipValidation = true,
+    };
 
-    /// <summary>The record as one line of JSON, without a line ending. Structured keys and values are objects; all others are strings.</summary>
+    /// <summary>
+    /// The record as one line of JSON, without a line ending. Structured keys and values are objects; all others are
+    /// strings.
+    /// </summary>
     public static string JsonLine(ShownRecord record)
     {
         var buffer = new ArrayBufferWriter<byte>();
@@ -59,20 +68,25 @@ public static class RecordExport
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
-    /// <summary>The record as a row under <see cref="CsvHead"/>. No text in it becomes a formula when a spreadsheet opens the file.</summary>
+    /// <summary>
+    /// The record as a row under <see cref="CsvHead"/>. No text in it becomes a formula when a spreadsheet opens the
+    /// file.
+    /// </summary>
     public static string CsvLine(ShownRecord record)
     {
         var key = FormatCsvCell(FormatKeyWithWindow(RestoreWholeKey(record.Key)));
         var value = FormatCsvCell(record.Value?.Text);
-        var headers = FormatCsvCell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")));
+        var headers = FormatCsvCell(
+            string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")));
         return string.Create(
-            CultureInfo.InvariantCulture, $"{record.Partition},{record.Offset},{FormatTime(record.Time)},{key},{value},{headers}\r\n");
+            CultureInfo.InvariantCulture,
+            $"{record.Partition},{record.Offset},{FormatTime(record.Time)},{key},{value},{headers}\r\n");
     }
 
     /// <summary>Escapes a string so that no spreadsheet treats it as a formula. Numbers stay unchanged.</summary>
     /// <remarks>
-    /// An apostrophe is put before a character that would start a formula. The same is done after semicolons and tabs: many locales and import
-    /// settings split cells there, so a cell may begin inside the string.
+    /// An apostrophe is put before a character that would start a formula. The same is done after semicolons and tabs:
+    /// many locales and import settings split cells there, so a cell may begin inside the string.
     /// </remarks>
     public static string WithoutFormula(string text)
     {
@@ -115,7 +129,10 @@ public static class RecordExport
     }
 
     private static bool IsNumber(string text) => double.TryParse(
-        text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out _);
+        text,
+        NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent,
+        CultureInfo.InvariantCulture,
+        out _);
 
     private static void WritePart(Utf8JsonWriter json, string name, ShownPart? part)
     {
@@ -136,12 +153,18 @@ public static class RecordExport
         }
     }
 
-    /// <summary>An export keeps all bytes of a windowed key: the window is only a guess, and without it the key differs.</summary>
-    private static ShownPart? RestoreWholeKey(ShownPart? key) => key?.Hex is { } hex ? new ShownPart(PartFormat.Hex, hex, key.Bytes) : key;
+    /// <summary>
+    /// An export keeps all bytes of a windowed key: the window is only a guess, and without it the key differs.
+    /// </summary>
+    private static ShownPart? RestoreWholeKey(ShownPart? key) =>
+        key?.Hex is { } hex ? new ShownPart(PartFormat.Hex, hex, key.Bytes) : key;
 
-    internal static string? FormatKeyWithWindow(ShownPart? key) => key?.Window is { } window ? $"{key.Text}@{FormatWindow(window)}" : key?.Text;
+    internal static string? FormatKeyWithWindow(ShownPart? key) =>
+        key?.Window is { } window ? $"{key.Text}@{FormatWindow(window)}" : key?.Text;
 
-    private static string FormatWindow(KeyWindow window) => window.End is { } end ? $"{FormatTime(window.Start)}/{FormatTime(end)}" : FormatTime(window.Start);
+    private static string FormatWindow(KeyWindow window) =>
+        window.End is { } end ? $"{FormatTime(window.Start)}/{FormatTime(end)}" : FormatTime(window.Start);
 
-    private static string FormatTime(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
+    private static string FormatTime(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 }

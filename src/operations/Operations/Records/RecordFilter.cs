@@ -5,13 +5,18 @@ namespace Milena.Operations.Records;
 /// <param name="Value">The value contains this text.</param>
 /// <param name="Header">A header, written <c>name=value</c>, contains this text.</param>
 /// <param name="Condition">Holds for the record.</param>
-public sealed record RecordFilter(string? Key = null, string? Value = null, string? Header = null, RecordCondition? Condition = null)
+public sealed record RecordFilter(
+    string? Key = null, string? Value = null, string? Header = null, RecordCondition? Condition = null)
 {
     public static RecordFilter None { get; } = new();
 
-    public bool IsEmpty => string.IsNullOrEmpty(Key) && string.IsNullOrEmpty(Value) && string.IsNullOrEmpty(Header) && Condition is null;
+    public bool IsEmpty =>
+        string.IsNullOrEmpty(Key) && string.IsNullOrEmpty(Value) && string.IsNullOrEmpty(Header) && Condition is null;
 
-    /// <summary>Gets each record that is left out although it may match, because it could not be decoded. Several threads call it.</summary>
+    /// <summary>
+    /// Gets each record that is left out although it may match, because it could not be decoded. Several threads call
+    /// it.
+    /// </summary>
     internal Action<ShownRecord>? OnUndecoded { get; init; }
 
     /// <remarks>A damaged batch passes every filter, because it may hold records that match.</remarks>
@@ -50,7 +55,8 @@ public sealed record RecordFilter(string? Key = null, string? Value = null, stri
     private bool Matches(ShownRecord record) =>
         Contains(record.Key?.Text, Key)
         && Contains(record.Value?.Text, Value)
-        && (string.IsNullOrEmpty(Header) || record.Headers.Any(header => Contains($"{header.Name}={header.Value}", Header)))
+        && (string.IsNullOrEmpty(Header)
+            || record.Headers.Any(header => Contains($"{header.Name}={header.Value}", Header)))
         && (Condition is null || Condition.Holds(record));
 
     private static bool Contains(string? text, string? part) =>

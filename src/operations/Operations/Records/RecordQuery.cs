@@ -43,8 +43,8 @@ public sealed record RecordQuery(string Topic)
     public long MaxBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// Whether a search may leave out where records of its condition are unlikely. <see cref="RecordPage.Guess"/> then says so. If the likely
-    /// places have no such record, the search reads all.
+    /// Whether a search may leave out where records of its condition are unlikely. <see cref="RecordPage.Guess"/> then
+    /// says so. If the likely places have no such record, the search reads all.
     /// </summary>
     public bool MayGuess { get; init; }
 
@@ -75,7 +75,9 @@ public enum SearchGuess
 {
     None = 0,
 
-    /// <summary>Partitions that have the key only if partitions were added, or if a producer chooses them in its own way.</summary>
+    /// <summary>
+    /// Partitions that have the key only if partitions were added, or if a producer chooses them in its own way.
+    /// </summary>
     Key = 1,
 
     /// <summary>What follows the first record that is too new. Records that were written late may lie there.</summary>
@@ -87,13 +89,20 @@ public enum SearchGuess
 /// <param name="Bytes">The size of their keys, values and headers.</param>
 /// <param name="Share">The part of its offsets that it has passed, from 0 to 1.</param>
 /// <param name="Found">The records found so far. Their order is final only in the <see cref="RecordPage"/>.</param>
-public sealed record SearchProgress(long Records, long Bytes, double Share, TimeSpan Elapsed, IReadOnlyList<ShownRecord> Found);
+public sealed record SearchProgress(
+    long Records, long Bytes, double Share, TimeSpan Elapsed, IReadOnlyList<ShownRecord> Found);
 
 /// <param name="Next">The offset at which a further search continues, for each partition.</param>
 /// <param name="Unavailable">Partitions that do not respond. The others were read.</param>
 public sealed record RecordPage(
-    SearchProgress Progress, SearchEnd End, IReadOnlyDictionary<int, long> Next, IReadOnlyList<int> Unavailable, SearchGuess Guess)
+    SearchProgress Progress,
+    SearchEnd End,
+    IReadOnlyDictionary<int, long> Next,
+    IReadOnlyList<int> Unavailable,
+    SearchGuess Guess)
 {
-    /// <summary>In the order of time as far as it is known: records of one partition keep the order of their offsets.</summary>
+    /// <summary>
+    /// In the order of time as far as it is known: records of one partition keep the order of their offsets.
+    /// </summary>
     public IReadOnlyList<ShownRecord> Records => Progress.Found;
 }

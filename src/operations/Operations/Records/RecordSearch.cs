@@ -7,16 +7,24 @@ namespace Milena.Operations.Records;
 /// <summary>Where a search reads.</summary>
 /// <param name="Ranges">The first offset and the exclusive end offset of each partition.</param>
 /// <param name="Unavailable">Partitions that do not respond.</param>
-internal sealed record SearchBounds(Dictionary<int, (long From, long To)> Ranges, IReadOnlyList<int> Unavailable, SearchGuess Guess);
+internal sealed record SearchBounds(
+    Dictionary<int, (long From, long To)> Ranges, IReadOnlyList<int> Unavailable, SearchGuess Guess);
 
 /// <summary>One search: reads growing ranges of all partitions, and merges what it finds by time.</summary>
 internal sealed class RecordSearch(
-    RecordQuery query, SearchBounds bounds, WindowReader windows, RecordDecoder decoder, IProgress<SearchProgress>? progress, MemoryReservation? memory)
+    RecordQuery query,
+    SearchBounds bounds,
+    WindowReader windows,
+    RecordDecoder decoder,
+    IProgress<SearchProgress>? progress,
+    MemoryReservation? memory)
 {
     /// <summary>The estimated size of the ranges that are read in one go.</summary>
     private const int MaxBytesPerRead = 32 << 20;
 
-    /// <summary>The first ranges together have about this many records, because the size of records is not known yet.</summary>
+    /// <summary>
+    /// The first ranges together have about this many records, because the size of records is not known yet.
+    /// </summary>
     private const int FirstRecords = 100;
 
     private const int ReportEveryMs = 250;
@@ -25,7 +33,9 @@ internal sealed class RecordSearch(
     private const long DecodingBytesPerByte = 8;
 
     private readonly Dictionary<int, PartitionSearch> _partitions =
-        bounds.Ranges.ToDictionary(range => range.Key, range => new PartitionSearch(range.Key, range.Value.From, range.Value.To, query, memory));
+        bounds.Ranges.ToDictionary(
+            range => range.Key,
+            range => new PartitionSearch(range.Key, range.Value.From, range.Value.To, query, memory));
 
     private readonly long _totalOffsets = bounds.Ranges.Values.Sum(range => range.To - range.From);
     private readonly long _startTimestamp = Stopwatch.GetTimestamp();
@@ -62,7 +72,8 @@ internal sealed class RecordSearch(
             }
 
             // Return all that was found, although the unsearched part may hold records that sort before them.
-            while (!HasEnough && ChooseNextPartition(_partitions.Values.Where(partition => partition.HasFound)) is { } next)
+            while (!HasEnough
+                && ChooseNextPartition(_partitions.Values.Where(partition => partition.HasFound)) is { } next)
             {
                 TakeNextRecord(next);
             }
@@ -86,7 +97,8 @@ internal sealed class RecordSearch(
     private Task ReadNextRangesAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        var partitionsToRead = _partitions.Values.Where(partition => !partition.HasFound && !partition.IsSearched).ToList();
+        var partitionsToRead = _partitions.Values.Where(partition => !partition.HasFound && !partition.IsSearched)
+            .ToList();
         var firstSize = (FirstRecords / _partitions.Count) + 1;
         if (query.Filter.IsEmpty)
         {
@@ -94,7 +106,9 @@ internal sealed class RecordSearch(
         }
 
         return windows.ReadAsync(
-            partitionsToRead.ToDictionary(search => search.Partition, search => search.Advance(firstSize, MaxBytesPerRead / partitionsToRead.Count)),
+            partitionsToRead.ToDictionary(
+                search => search.Partition,
+                search => search.Advance(firstSize, MaxBytesPerRead / partitionsToRead.Count)),
             raw => DecodeAndAddAsync(raw, cancellation),
             partition => _partitions[partition].Complete(),
             cancellation);
@@ -104,7 +118,8 @@ internal sealed class RecordSearch(
     {
         var decodingBytes = DecodingBytesPerByte * ((raw.Record.Key?.Length ?? 0) + (raw.Record.Value?.Length ?? 0));
         memory?.Grow(decodingBytes);
-        var record = await decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
+        var record = await decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation)
+            .ConfigureAwait(ServiceThreads.IsCurrent);
         memory?.Shrink(decodingBytes);
         _recordsRead++;
         _bytesRead += record.Bytes;
@@ -112,7 +127,12 @@ internal sealed class RecordSearch(
         if (progress is not null && Environment.TickCount64 >= _reportAt)
         {
             _reportAt = Environment.TickCount64 + ReportEveryMs;
-            progress.Report(CreateProgress([.. _found.Concat(_partitions.Values.SelectMany(partition => partition.Found)).Take(query.MaxRecords)]));
+            progress.Report(
+                CreateProgress(
+                [
+                    .. _found.Concat(_partitions.Values.SelectMany(partition => partition.Found))
+                        .Take(query.MaxRecords),
+                ]));
         }
 
         return wantsMore;
@@ -131,7 +151,9 @@ internal sealed class RecordSearch(
         return new(_recordsRead, _bytesRead, searchedShare, Stopwatch.GetElapsedTime(_startTimestamp), found);
     }
 
-    /// <summary>Chooses the next partition in time order. It either has a found record, or must be searched first.</summary>
+    /// <summary>
+    /// Chooses the next partition in time order. It either has a found record, or must be searched first.
+    /// </summary>
     private PartitionSearch? ChooseNextPartition(IEnumerable<PartitionSearch> searches)
     {
         PartitionSearch? chosen = null;

@@ -10,7 +10,8 @@ namespace Milena.Operations.Records;
 public sealed record TailStep(IReadOnlyList<ShownRecord> Records, long Arrived, long Searched);
 
 /// <summary>
-/// Follows a topic in steps. What a step reads is bounded, however much comes, so that a busy topic costs the cluster no more than a quiet one.
+/// Follows a topic in steps. What a step reads is bounded, however much comes, so that a busy topic costs the cluster
+/// no more than a quiet one.
 /// </summary>
 public sealed class RecordTail : IAsyncDisposable
 {
@@ -31,7 +32,12 @@ public sealed class RecordTail : IAsyncDisposable
     private readonly Dictionary<int, long> _positions;
     private double _averageRecordBytes = 1024;
 
-    internal RecordTail(TopicReader reader, WindowReader windows, RecordDecoder decoder, RecordQuery query, Dictionary<int, long> positions)
+    internal RecordTail(
+        TopicReader reader,
+        WindowReader windows,
+        RecordDecoder decoder,
+        RecordQuery query,
+        Dictionary<int, long> positions)
     {
         _reader = reader;
         _windows = windows;
@@ -46,11 +52,13 @@ public sealed class RecordTail : IAsyncDisposable
     {
         for (var waited = TimeSpan.Zero; waited < MaxWait; waited += Pause)
         {
-            var ends = await _reader.ReadEndOffsetsAsync(_query.Topic, _positions.Keys, cancellation).ConfigureAwait(false);
+            var ends =
+                await _reader.ReadEndOffsetsAsync(_query.Topic, _positions.Keys, cancellation).ConfigureAwait(false);
             var advancedEnds = ends.Where(end => end.Value > _positions[end.Key]).ToDictionary();
             if (advancedEnds.Count > 0)
             {
-                return await _reader.Scheduler.Run(() => ReadStepAsync(advancedEnds, cancellation), cancellation).ConfigureAwait(false);
+                return await _reader.Scheduler.Run(() => ReadStepAsync(advancedEnds, cancellation), cancellation)
+                    .ConfigureAwait(false);
             }
 
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
@@ -98,6 +106,9 @@ public sealed class RecordTail : IAsyncDisposable
             _averageRecordBytes = Math.Max(64, (double)bytes / searched);
         }
 
-        return new TailStep([.. records.OrderBy(record => record.Time).TakeLast(_query.MaxRecords)], Math.Max(arrived, searched), searched);
+        return new TailStep(
+            [.. records.OrderBy(record => record.Time).TakeLast(_query.MaxRecords)],
+            Math.Max(arrived, searched),
+            searched);
     }
 }

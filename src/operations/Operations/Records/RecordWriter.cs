@@ -15,14 +15,19 @@ namespace Milena.Operations.Records;
 /// <param name="registry">Null where there is none.</param>
 public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
 {
-    /// <summary>The newest schema that is registered for a topic's keys or values, under the name that serializers give it by default.</summary>
+    /// <summary>
+    /// The newest schema that is registered for a topic's keys or values, under the name that serializers give it by
+    /// default.
+    /// </summary>
     /// <returns>Null where there is none.</returns>
     /// <exception cref="RegistryException">The registry does not respond.</exception>
-    public Task<RegisteredSchema?> FindSchemaAsync(string topic, bool isKey, CancellationToken cancellation = default) =>
+    public Task<RegisteredSchema?> FindSchemaAsync(
+        string topic, bool isKey, CancellationToken cancellation = default) =>
         FindSchemaAsync(registry, topic, isKey, cancellation);
 
     /// <inheritdoc cref="FindSchemaAsync(string, bool, CancellationToken)"/>
-    internal static async Task<RegisteredSchema?> FindSchemaAsync(ISchemaRegistry? registry, string topic, bool isKey, CancellationToken cancellation)
+    internal static async Task<RegisteredSchema?> FindSchemaAsync(
+        ISchemaRegistry? registry, string topic, bool isKey, CancellationToken cancellation)
     {
         const int noSubject = 40401, noVersion = 40402;
         if (registry is null)
@@ -32,7 +37,8 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
 
         try
         {
-            return await registry.GetVersionAsync($"{topic}-{(isKey ? "key" : "value")}", cancellation: cancellation).ConfigureAwait(false);
+            return await registry.GetVersionAsync($"{topic}-{(isKey ? "key" : "value")}", cancellation: cancellation)
+                .ConfigureAwait(false);
         }
         catch (RegistryException e) when (e.ErrorCode is noSubject or noVersion)
         {
@@ -49,9 +55,15 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
     };
 
     /// <summary>Turns a text into the bytes of a key or value.</summary>
-    /// <param name="format">With a schema's format, the text is JSON, and <paramref name="schema"/> must be given.</param>
-    /// <param name="isShown">Whether JSON for Avro is in the form that <see cref="RecordDecoder"/> shows, and not in Avro's JSON encoding.</param>
-    /// <exception cref="FormatException">The text is nothing of that format. With a schema, the message begins with the place.</exception>
+    /// <param name="format">
+    /// With a schema's format, the text is JSON, and <paramref name="schema"/> must be given.
+    /// </param>
+    /// <param name="isShown">
+    /// Whether JSON for Avro is in the form that <see cref="RecordDecoder"/> shows, and not in Avro's JSON encoding.
+    /// </param>
+    /// <exception cref="FormatException">
+    /// The text is nothing of that format. With a schema, the message begins with the place.
+    /// </exception>
     public static byte[] Encode(string text, PartFormat format, RegisteredSchema? schema = null, bool isShown = false)
     {
         switch (format)
@@ -75,7 +87,10 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
             case PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema:
                 using (var json = ParseJson(text))
                 {
-                    return Encode(json.RootElement, schema ?? throw new FormatException("No schema is registered for this."), isShown);
+                    return Encode(
+                        json.RootElement,
+                        schema ?? throw new FormatException("No schema is registered for this."),
+                        isShown);
                 }
 
             default:
@@ -130,7 +145,8 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
         await client.SendAsync(topic, key, value, headers, partition, null, cancellation).ConfigureAwait(false);
 
     /// <summary>
-    /// Like <see cref="SendAsync"/>, but does not wait for the cluster. <see cref="FlushAsync"/> reports whether all records were written.
+    /// Like <see cref="SendAsync"/>, but does not wait for the cluster. <see cref="FlushAsync"/> reports whether all
+    /// records were written.
     /// </summary>
     public ValueTask PostAsync(
         string topic,
@@ -184,9 +200,13 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
     {
         using var withMessages = Base64Decimals.ToMessages(json, schema);
         json = withMessages?.RootElement ?? json;
-        var codec = isShown && schema.Schema is AvroSchema avro ? new AvroJsonCodec(avro.Type, isPlain: true) : schema.Schema.CreateJsonCodec();
+        var codec = isShown && schema.Schema is AvroSchema avro
+            ? new AvroJsonCodec(avro.Type, isPlain: true)
+            : schema.Schema.CreateJsonCodec();
         var bytes = new ArrayBufferWriter<byte>();
-        var frame = schema.Schema.Format == SchemaFormat.Protobuf ? SchemaFrame.OfId(schema.Id, 0) : SchemaFrame.OfId(schema.Id);
+        var frame = schema.Schema.Format == SchemaFormat.Protobuf
+            ? SchemaFrame.OfId(schema.Id, 0)
+            : SchemaFrame.OfId(schema.Id);
         frame.Write(bytes);
         if (DataRules.Of(schema, RuleMode.Write) is not { } rules)
         {

@@ -38,7 +38,14 @@ public enum PartFormat
 /// <param name="Value">Null for a tombstone.</param>
 /// <param name="Bytes">The size of key, value and headers.</param>
 public sealed record ShownRecord(
-    string Topic, int Partition, long Offset, DateTimeOffset Time, ShownPart? Key, ShownPart? Value, IReadOnlyList<ShownHeader> Headers, int Bytes)
+    string Topic,
+    int Partition,
+    long Offset,
+    DateTimeOffset Time,
+    ShownPart? Key,
+    ShownPart? Value,
+    IReadOnlyList<ShownHeader> Headers,
+    int Bytes)
 {
     /// <summary>A sentence that explains a record of an internal topic; null for other records.</summary>
     public string? Meaning { get; init; }
@@ -71,7 +78,8 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
 {
     /// <summary>Whether <see cref="Text"/> is JSON, unless it is cut.</summary>
     public bool IsJson =>
-        Format is PartFormat.Json or PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema or PartFormat.MessagePack or PartFormat.Cbor
+        Format is PartFormat.Json or PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema
+            or PartFormat.MessagePack or PartFormat.Cbor
             or PartFormat.Internal;
 
     /// <summary>The id in the registry; null where the data names none.</summary>
@@ -94,7 +102,9 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
     /// <summary>Whether all of it is masked, or some fields.</summary>
     public bool IsMasked { get; init; }
 
-    /// <summary>All bytes of a key with a <see cref="Window"/>; null for other data, and where a mask forbids showing bytes.</summary>
+    /// <summary>
+    /// All bytes of a key with a <see cref="Window"/>; null for other data, and where a mask forbids showing bytes.
+    /// </summary>
     internal string? Hex { get; init; }
 
     /// <summary>The fields of the schema that the data was read by; null if it was read by none.</summary>
@@ -103,11 +113,15 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
     /// <summary>Whether the data may have a schema, and was not read by it.</summary>
     internal bool IsUnread { get; init; }
 
-    /// <summary>Parses <see cref="Text"/>. Half of an emoji becomes U+FFFD, so that every string of the document can be read.</summary>
+    /// <summary>
+    /// Parses <see cref="Text"/>. Half of an emoji becomes U+FFFD, so that every string of the document can be read.
+    /// </summary>
     public JsonDocument ParseJson() =>
-        JsonDocument.Parse(RecordJson.Repair(Encoding.UTF8.GetBytes(Text)), new JsonDocumentOptions { MaxDepth = 1000 });
+        JsonDocument.Parse(
+            RecordJson.Repair(Encoding.UTF8.GetBytes(Text)), new JsonDocumentOptions { MaxDepth = 1000 });
 
-    internal ShownPart Cut(int length) => Text.Length <= length ? this : this with { Text = Texts.Cut(Text, length), Hex = null, IsCut = true };
+    internal ShownPart Cut(int length) =>
+        Text.Length <= length ? this : this with { Text = Texts.Cut(Text, length), Hex = null, IsCut = true };
 }
 
 /// <param name="Value">Null where the header has none.</param>
@@ -129,12 +143,21 @@ internal static partial class Texts
         return splitsPair ? text[..(length - 1)] : text[..length];
     }
 
-    /// <summary>Decodes UTF-8; null if the bytes are not readable text. Terminal colour codes are allowed, because logs have them.</summary>
-    public static string? Read(ReadOnlySpan<byte> bytes) => !HasControlCharacters(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
+    /// <summary>
+    /// Decodes UTF-8; null if the bytes are not readable text. Terminal colour codes are allowed, because logs have
+    /// them.
+    /// </summary>
+    public static string? Read(ReadOnlySpan<byte> bytes) =>
+        !HasControlCharacters(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
 
-    /// <summary>JSON with emojis as themselves, so that people can read and search them. System.Text.Json always escapes them.</summary>
+    /// <summary>
+    /// JSON with emojis as themselves, so that people can read and search them. System.Text.Json always escapes them.
+    /// </summary>
     public static string OfJson(ReadOnlySpan<byte> json) =>
-        Escapes().Replace(Encoding.UTF8.GetString(json), escape => escape.Length > 2 ? Regex.Unescape(escape.Value) : escape.Value);
+        Escapes()
+            .Replace(
+                Encoding.UTF8.GetString(json),
+                escape => escape.Length > 2 ? Regex.Unescape(escape.Value) : escape.Value);
 
     [GeneratedRegex(@"\\\\|\\uD[89AB][0-9A-F]{2}\\uD[C-F][0-9A-F]{2}")]
     private static partial Regex Escapes();

@@ -7,15 +7,22 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Reads what is in a topic, without a group: nothing is committed, and no consumer notices. Safe for several threads.</summary>
+/// <summary>
+/// Reads what is in a topic, without a group: nothing is committed, and no consumer notices. Safe for several threads.
+/// </summary>
 /// <param name="registry">Null where there is none.</param>
 /// <param name="masks">What no record of this reader shows, and no filter sees; null for nothing.</param>
-/// <param name="readsWindows">Whether windowed keys are decoded. Otherwise they stay bytes, which can be produced again.</param>
-public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, MaskRules? masks = null, bool readsWindows = false)
+/// <param name="readsWindows">
+/// Whether windowed keys are decoded. Otherwise they stay bytes, which can be produced again.
+/// </param>
+public sealed class TopicReader(
+    MilenaClient client, ISchemaRegistry? registry, MaskRules? masks = null, bool readsWindows = false)
 {
     private readonly RecordDecoder _decoder = new(registry, masks, readsWindows);
 
-    /// <summary>On a node, the budget for found records; searches then also run on the services' threads. Null elsewhere.</summary>
+    /// <summary>
+    /// On a node, the budget for found records; searches then also run on the services' threads. Null elsewhere.
+    /// </summary>
     public ServiceMemory? Memory { get; init; }
 
     /// <summary>The records of single keys, with the same masks.</summary>
@@ -25,11 +32,16 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
 
     /// <summary>Finds records, until there are enough, the topic ends, or the search is stopped.</summary>
     /// <param name="progress">Called a few times a second.</param>
-    /// <param name="stop">Ends the search with what it has found, whereas <paramref name="cancellation"/> ends it with an exception.</param>
+    /// <param name="stop">
+    /// Ends the search with what it has found, whereas <paramref name="cancellation"/> ends it with an exception.
+    /// </param>
     /// <exception cref="ClientException">There is no such topic, or the cluster does not respond.</exception>
     /// <exception cref="ArgumentException">The topic has none of the partitions.</exception>
     public async Task<RecordPage> SearchAsync(
-        RecordQuery query, IProgress<SearchProgress>? progress = null, CancellationToken cancellation = default, CancellationToken stop = default)
+        RecordQuery query,
+        IProgress<SearchProgress>? progress = null,
+        CancellationToken cancellation = default,
+        CancellationToken stop = default)
     {
         var bounds = await FindSearchBoundsAsync(query, cancellation).ConfigureAwait(false);
         RecordPage page;
@@ -43,26 +55,33 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         var hasGuessFailed = page is { Records: [], End: SearchEnd.Complete, Guess: not SearchGuess.None };
         if (query.From is null && hasGuessFailed)
         {
-            return await SearchAsync(query with { MayGuess = false }, progress, cancellation, stop).ConfigureAwait(false);
+            return await SearchAsync(query with { MayGuess = false }, progress, cancellation, stop)
+                .ConfigureAwait(false);
         }
 
         return page;
     }
 
     /// <summary>
-    /// Reads records in offset order, with no order between partitions. <see cref="RecordStart.Newest"/> begins with the next record written.
+    /// Reads records in offset order, with no order between partitions. <see cref="RecordStart.Newest"/> begins with
+    /// the next record written.
     /// </summary>
-    /// <param name="follow">Whether to continue with records written later. Otherwise reading ends at the current end offsets.</param>
+    /// <param name="follow">
+    /// Whether to continue with records written later. Otherwise reading ends at the current end offsets.
+    /// </param>
     /// <exception cref="ClientException">There is no such topic, or the cluster does not respond.</exception>
     public async IAsyncEnumerable<ShownRecord> StreamAsync(
         RecordQuery query, bool follow, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         var isFromNow = query is { Start: RecordStart.Newest, From: null };
         var (bounds, unavailable, _) = await FindSearchBoundsAsync(
-            query with { Filter = isFromNow ? RecordFilter.None : query.Filter, MayGuess = false }, cancellation).ConfigureAwait(false);
+            query with { Filter = isFromNow ? RecordFilter.None : query.Filter, MayGuess = false },
+            cancellation).ConfigureAwait(false);
         if (unavailable.Count > 0)
         {
-            throw new ClientException(ErrorCode.LeaderNotAvailable, $"Partition {unavailable[0]} of {query.Topic} has no leader that responds.");
+            throw new ClientException(
+                ErrorCode.LeaderNotAvailable,
+                $"Partition {unavailable[0]} of {query.Topic} has no leader that responds.");
         }
 
         var recordsLeft = query.MaxRecords;
@@ -83,7 +102,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
                 continue;
             }
 
-            var record = await _decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
+            var record =
+                await _decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
             if (query.Filter.Accepts(record))
             {
                 yield return record.Cut(query.MaxText);
@@ -100,7 +120,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
     /// <exception cref="ClientException">There is no such topic, or the cluster does not respond.</exception>
     public async Task<RecordTail> FollowAsync(RecordQuery query, CancellationToken cancellation = default)
     {
-        var (bounds, _, _) = await FindSearchBoundsAsync(query with { Start = RecordStart.Newest, From = null, Filter = RecordFilter.None }, cancellation)
+        var (bounds, _, _) = await FindSearchBoundsAsync(
+            query with { Start = RecordStart.Newest, From = null, Filter = RecordFilter.None }, cancellation)
             .ConfigureAwait(false);
         return new RecordTail(
             this, new WindowReader(client, query.Topic, bounds.Count), _decoder, query,
@@ -109,7 +130,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
 
     /// <summary>One record, whole.</summary>
     /// <returns>Null where it is deleted meanwhile.</returns>
-    public async Task<ShownRecord?> FindAsync(RecordQuery query, int partition, long offset, CancellationToken cancellation = default)
+    public async Task<ShownRecord?> FindAsync(
+        RecordQuery query, int partition, long offset, CancellationToken cancellation = default)
     {
         var page = await SearchAsync(
             query with
@@ -136,13 +158,15 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(query.MaxRecords, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(query.Offset);
-        var description = await client.Admin.DescribeTopicAsync(query.Topic, cancellation: cancellation).ConfigureAwait(false);
+        var description =
+            await client.Admin.DescribeTopicAsync(query.Topic, cancellation: cancellation).ConfigureAwait(false);
         var existing = description.Partitions.Select(partition => partition.Partition).ToHashSet();
         var partitions = query.Partitions is { Count: > 0 } wanted ? wanted.Distinct().ToList() : [.. existing.Order()];
         var missing = partitions.FirstOrDefault(partition => !existing.Contains(partition), -1);
         if (missing >= 0)
         {
-            throw new ArgumentException($"{query.Topic} has no partition {missing}: it has {existing.Count}, from 0 to {existing.Count - 1}.");
+            throw new ArgumentException(
+                $"{query.Topic} has no partition {missing}: it has {existing.Count}, from 0 to {existing.Count - 1}.");
         }
 
         var limits = RecordCondition.LimitsOf(query.Filter.Condition);
@@ -164,7 +188,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         var ends = responses[1]!;
         var offsetsAtSince = responses[2];
         var offsetsAtBefore = responses[3];
-        var responded = partitions.ToLookup(partition => responses.All(response => response?.ContainsKey(partition) ?? true));
+        var responded = partitions.ToLookup(
+            partition => responses.All(response => response?.ContainsKey(partition) ?? true));
 
         var ranges = new Dictionary<int, (long From, long To)>();
         var guess = SearchGuess.None;
@@ -177,7 +202,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
             NarrowRange(limits.Offsets.From, limits.Offsets.To);
             if (offsetsAtSince is not null)
             {
-                // A broker responds with the first record of that time or a later one, so all records before it are older, in whatever order.
+                // A broker responds with the first record of that time or a later one, so all records before it are
+                // older, in whatever order.
                 NarrowRange(offsetsAtSince[partition] ?? to, to);
             }
 
@@ -221,17 +247,22 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         return new SearchBounds(ranges, [.. responded[false]], guess);
 
         async Task<IReadOnlyDictionary<int, long?>?> RequestOffsetsAsync(OffsetSpec? spec) =>
-            spec is null ? null : await ListOffsetsAsync(query.Topic, partitions, spec.Value, cancellation).ConfigureAwait(false);
+            spec is null
+                ? null
+                : await ListOffsetsAsync(query.Topic, partitions, spec.Value, cancellation).ConfigureAwait(false);
     }
 
     private static OffsetSpec? ToOffsetSpec(DateTimeOffset? time) => time is null ? null : OffsetSpec.At(time.Value);
 
-    /// <returns>Omits partitions that do not respond. An offset is null if no record has the requested time or a later one.</returns>
+    /// <returns>
+    /// Omits partitions that do not respond. An offset is null if no record has the requested time or a later one.
+    /// </returns>
     private async Task<IReadOnlyDictionary<int, long?>> ListOffsetsAsync(
         string topic, IReadOnlyCollection<int> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
         var found = await client.Admin.ListOffsetsAsync(
-            partitions.ToDictionary(partition => new TopicPartition(topic, partition), _ => spec), cancellation: cancellation).ConfigureAwait(false);
+            partitions.ToDictionary(partition => new TopicPartition(topic, partition), _ => spec),
+            cancellation: cancellation).ConfigureAwait(false);
         return found.Values.ToDictionary(pair => pair.Key.Partition, pair => pair.Value.Offset);
     }
 }

@@ -45,7 +45,8 @@ public sealed record TopicStatistics(
 
     /// <summary>Looks at up to 10,000 records or 64 MiB, and reads for at most 10 seconds.</summary>
     /// <exception cref="Client.ClientException">There is no such topic, or the cluster does not respond.</exception>
-    public static async Task<TopicStatistics> TakeAsync(TopicReader reader, string topic, CancellationToken cancellation = default)
+    public static async Task<TopicStatistics> TakeAsync(
+        TopicReader reader, string topic, CancellationToken cancellation = default)
     {
         using var stop = new CancellationTokenSource(Timeout);
         var query = new RecordQuery(topic) { MaxRecords = MaxRecords, MaxBytes = MaxBytes, MaxText = 200 };
@@ -57,7 +58,9 @@ public sealed record TopicStatistics(
     {
         var keys = records.Select(record => record.Key).OfType<ShownPart>().ToList();
         var values = records.Select(record => record.Value).OfType<ShownPart>().ToList();
-        var keyCounts = keys.Where(key => !key.IsMasked).CountBy(key => RecordExport.FormatKeyWithWindow(key)!).ToList();
+        var keyCounts = keys.Where(key => !key.IsMasked)
+            .CountBy(key => RecordExport.FormatKeyWithWindow(key)!)
+            .ToList();
         var frequentKeys = keyCounts.Where(key => key.Value > 1)
             .OrderByDescending(key => key.Value)
             .ThenBy(key => key.Key, StringComparer.Ordinal)

@@ -7,31 +7,39 @@ namespace Milena.Operations.Records;
 
 /// <summary>Reads offset ranges of partitions. Repeated calls reuse the same connections.</summary>
 /// <param name="readCommitted">Whether records of aborted transactions are left out.</param>
-/// <param name="reportsDeleted">Whether a record stands for each range that is deleted before it is read. If not, such a range is skipped.</param>
-public sealed class WindowReader(MilenaClient client, string topic, int partitions, bool readCommitted = false, bool reportsDeleted = false)
+/// <param name="reportsDeleted">
+/// Whether a record stands for each range that is deleted before it is read. If not, such a range is skipped.
+/// </param>
+public sealed class WindowReader(
+    MilenaClient client, string topic, int partitions, bool readCommitted = false, bool reportsDeleted = false)
     : IAsyncDisposable
 {
     private const int MaxResponseBytes = 16 << 20;
 
-    /// <summary>How long to wait for records before checking the positions: the end of a range may no longer hold any record.</summary>
+    /// <summary>
+    /// How long to wait for records before checking the positions: the end of a range may no longer hold any record.
+    /// </summary>
     private static readonly TimeSpan PositionCheckInterval = TimeSpan.FromMilliseconds(20);
 
-    private readonly Consumer<byte[], byte[]> _consumer = client.CreateConsumer<byte[], byte[]>(options: new ConsumerOptions
-    {
-        MaxBytes = MaxResponseBytes,
-        MaxPartitionBytes = Math.Clamp(MaxResponseBytes / Math.Max(1, partitions), 32 << 10, 1 << 20),
-        MaxWaitingBytes = MaxResponseBytes,
-        MaxWait = TimeSpan.FromMilliseconds(100),
-        ReadCommitted = readCommitted,
-        OffsetReset = reportsDeleted ? OffsetReset.None : OffsetReset.Earliest,
-    });
+    private readonly Consumer<byte[], byte[]> _consumer = client.CreateConsumer<byte[], byte[]>(
+        options: new ConsumerOptions
+        {
+            MaxBytes = MaxResponseBytes,
+            MaxPartitionBytes = Math.Clamp(MaxResponseBytes / Math.Max(1, partitions), 32 << 10, 1 << 20),
+            MaxWaitingBytes = MaxResponseBytes,
+            MaxWait = TimeSpan.FromMilliseconds(100),
+            ReadCommitted = readCommitted,
+            OffsetReset = reportsDeleted ? OffsetReset.None : OffsetReset.Earliest,
+        });
 
     /// <summary>The exclusive end offset of each range that is still being read.</summary>
     private readonly Dictionary<int, long> _openRanges = [];
 
     /// <summary>Reads the ranges and passes on each record, to be counted or searched.</summary>
     /// <param name="windows">The first offset and the exclusive end offset of each partition.</param>
-    /// <param name="take">Gets the records of each partition in their order. Returns false when no more of this partition are wanted.</param>
+    /// <param name="take">
+    /// Gets the records of each partition in their order. Returns false when no more of this partition are wanted.
+    /// </param>
     /// <param name="done">Called for each partition that was read to its end, or as far as it was wanted.</param>
     public async Task ReadAsync(
         IReadOnlyDictionary<int, (long From, long To)> windows,
@@ -50,7 +58,9 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
 
     /// <inheritdoc cref="ReadAsync"/>
     public async IAsyncEnumerable<RawRecord> StreamAsync(
-        IReadOnlyDictionary<int, (long From, long To)> windows, Action<int> done, [EnumeratorCancellation] CancellationToken cancellation)
+        IReadOnlyDictionary<int, (long From, long To)> windows,
+        Action<int> done,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         _openRanges.Clear();
         foreach (var (partition, (from, to)) in windows)
@@ -65,7 +75,8 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
             }
         }
 
-        _consumer.Assign(_openRanges.ToDictionary(pair => new TopicPartition(topic, pair.Key), pair => windows[pair.Key].From));
+        _consumer.Assign(
+            _openRanges.ToDictionary(pair => new TopicPartition(topic, pair.Key), pair => windows[pair.Key].From));
         while (_openRanges.Count > 0)
         {
             foreach (var record in await ReadNextBatchAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent))
@@ -88,7 +99,9 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
                 }
             }
 
-            foreach (var partition in _openRanges.Where(pair => HasPassed(pair.Key, pair.Value)).Select(pair => pair.Key).ToList())
+            foreach (var partition in _openRanges.Where(pair => HasPassed(pair.Key, pair.Value))
+                .Select(pair => pair.Key)
+                .ToList())
             {
                 CloseRange(partition, done);
             }
@@ -115,7 +128,8 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         var next = _consumer.NextBatchAsync(noMore.Token).AsTask();
         while (!next.IsCompleted)
         {
-            var completed = await Task.WhenAny(next, Task.Delay(PositionCheckInterval, noMore.Token)).ConfigureAwait(ServiceThreads.IsCurrent);
+            var completed = await Task.WhenAny(next, Task.Delay(PositionCheckInterval, noMore.Token))
+                .ConfigureAwait(ServiceThreads.IsCurrent);
             if (completed == next)
             {
                 break;
@@ -141,19 +155,22 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         }
         catch (UnreadableRecordException e)
         {
-            // Go on after the damaged batch, which would otherwise be fetched forever. Callers must report the record that stands for it.
+            // Go on after the damaged batch, which would otherwise be fetched forever. Callers must report the record
+            // that stands for it.
             _consumer.Seek(e.Partition, e.NextOffset);
             return
             [
                 new RawRecord(
-                    new ConsumedRecord<byte[], byte[]>(topic, e.Partition.Partition, e.Offset, e.Timestamp ?? default, e.Key, e.Value, e.Headers),
+                    new ConsumedRecord<byte[], byte[]>(
+                        topic, e.Partition.Partition, e.Offset, e.Timestamp ?? default, e.Key, e.Value, e.Headers),
                     e.Message)
             ];
         }
     }
 
     /// <summary>Goes on where the log was truncated, or else where it starts now.</summary>
-    private async Task<IReadOnlyList<RawRecord>> ResumeAfterLostOffsetAsync(OffsetLostException lost, CancellationToken cancellation)
+    private async Task<IReadOnlyList<RawRecord>> ResumeAfterLostOffsetAsync(
+        OffsetLostException lost, CancellationToken cancellation)
     {
         long next;
         if (lost.EndOffset is { } end)
@@ -167,7 +184,9 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
         }
 
         _consumer.Seek(lost.Partition, next);
-        if (lost.Offset is not { } from || from >= next || !_openRanges.TryGetValue(lost.Partition.Partition, out var to))
+        if (lost.Offset is not { } from
+            || from >= next
+            || !_openRanges.TryGetValue(lost.Partition.Partition, out var to))
         {
             return [];
         }

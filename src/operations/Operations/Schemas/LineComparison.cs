@@ -1,7 +1,9 @@
 namespace Milena.Operations.Schemas;
 
 /// <summary>A line of two texts side by side.</summary>
-/// <param name="Old">The number of the line in the old text, counted from 0; null where only the new one has it.</param>
+/// <param name="Old">
+/// The number of the line in the old text, counted from 0; null where only the new one has it.
+/// </param>
 /// <param name="New">As <paramref name="Old"/>.</param>
 /// <param name="IsSame">False for lines that differ, also where they stand side by side.</param>
 public readonly record struct ComparedLine(int? Old, int? New, bool IsSame);
@@ -10,7 +12,8 @@ public readonly record struct ComparedLine(int? Old, int? New, bool IsSame);
 public static class LineComparison
 {
     /// <summary>
-    /// The comparison needs memory for each pair of lines. With more pairs than this, the differing part is shown side by side without alignment.
+    /// The comparison needs memory for each pair of lines. With more pairs than this, the differing part is shown side
+    /// by side without alignment.
     /// </summary>
     private const int MaxPairs = 4_000_000;
 
@@ -23,20 +26,30 @@ public static class LineComparison
         }
 
         var suffixLength = 0;
-        while (suffixLength < old.Count - prefixLength && suffixLength < now.Count - prefixLength && old[old.Count - 1 - suffixLength] == now[now.Count - 1 - suffixLength])
+        while (suffixLength < old.Count - prefixLength
+            && suffixLength < now.Count - prefixLength
+            && old[old.Count - 1 - suffixLength] == now[now.Count - 1 - suffixLength])
         {
             suffixLength++;
         }
 
         var lines = new List<ComparedLine>();
         lines.AddRange(Enumerable.Range(0, prefixLength).Select(line => new ComparedLine(line, line, true)));
-        AlignDifferingLines(lines, old, now, (prefixLength, old.Count - suffixLength), (prefixLength, now.Count - suffixLength));
-        lines.AddRange(Enumerable.Range(0, suffixLength).Select(line => new ComparedLine(old.Count - suffixLength + line, now.Count - suffixLength + line, true)));
+        AlignDifferingLines(
+            lines, old, now, (prefixLength, old.Count - suffixLength), (prefixLength, now.Count - suffixLength));
+        lines.AddRange(
+            Enumerable.Range(0, suffixLength)
+                .Select(
+                    line => new ComparedLine(old.Count - suffixLength + line, now.Count - suffixLength + line, true)));
         return lines;
     }
 
     private static void AlignDifferingLines(
-        List<ComparedLine> lines, IReadOnlyList<string> old, IReadOnlyList<string> now, (int From, int To) left, (int From, int To) right)
+        List<ComparedLine> lines,
+        IReadOnlyList<string> old,
+        IReadOnlyList<string> now,
+        (int From, int To) left,
+        (int From, int To) right)
     {
         var height = left.To - left.From;
         var width = right.To - right.From;

@@ -36,7 +36,9 @@ public sealed class RegistrySetting
     public string Responded { get; }
 }
 
-/// <summary>Contexts keep subjects and ids apart. A subject outside the default context is written <c>:.context:subject</c>.</summary>
+/// <summary>
+/// Contexts keep subjects and ids apart. A subject outside the default context is written <c>:.context:subject</c>.
+/// </summary>
 public static class SchemaContexts
 {
     public const string Default = ".";
@@ -47,7 +49,9 @@ public static class SchemaContexts
     public static string Within(string context, string subject) =>
         subject.StartsWith(":.", StringComparison.Ordinal) ? subject : LevelOf(context) + subject;
 
-    /// <summary>The name under which a context has its settings, and with which the names of its subjects begin.</summary>
+    /// <summary>
+    /// The name under which a context has its settings, and with which the names of its subjects begin.
+    /// </summary>
     /// <param name="context">With or without its leading dot; null for all contexts.</param>
     public static string LevelOf(string? context) => context switch
     {

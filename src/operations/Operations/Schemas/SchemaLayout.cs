@@ -9,7 +9,11 @@ public static class SchemaLayout
 {
     private const string Protobuf = "PROTOBUF";
 
-    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Indented = new()
+    {
+        WriteIndented = true,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     /// <summary>Formats a schema. Invalid JSON stays unchanged, so that its error can be seen.</summary>
     /// <param name="type">AVRO, JSON or PROTOBUF.</param>
@@ -34,5 +38,6 @@ public static class SchemaLayout
     /// <summary>The line of a schema's text that a path leads to, or the nearest above it.</summary>
     /// <param name="path">See <see cref="SchemaProblem.Path"/>.</param>
     /// <returns>Counts from 0; null where not even the first step is there.</returns>
-    public static int? FindLine(string type, string text, string path) => SchemaLocator.FindLine(type == Protobuf, text, path);
+    public static int? FindLine(string type, string text, string path) =>
+        SchemaLocator.FindLine(type == Protobuf, text, path);
 }

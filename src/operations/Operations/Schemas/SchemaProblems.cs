@@ -6,5 +6,8 @@ namespace Milena.Operations.Schemas;
 public static class SchemaProblems
 {
     public static IReadOnlyList<SchemaProblem> Read(IEnumerable<string> messages) =>
-        [.. Incompatibility.Read(messages).Select(problem => new SchemaProblem(problem.Reason, problem.Path, problem.IsInNew))];
+        [
+            .. Incompatibility.Read(messages)
+                .Select(problem => new SchemaProblem(problem.Reason, problem.Path, problem.IsInNew)),
+        ];
 }

@@ -6,22 +6,28 @@ namespace Milena.Operations.Schemas;
 
 /// <summary>Manages the subjects of a schema registry through Confluent's HTTP API.</summary>
 /// <remarks>
-/// All calls throw a <see cref="ServiceException"/> when the registry refuses, and an <see cref="HttpRequestException"/> when it does not respond.
+/// All calls throw a <see cref="ServiceException"/> when the registry refuses, and an
+/// <see cref="HttpRequestException"/> when it does not respond.
 /// </remarks>
 public sealed class SubjectRegistry(HttpClient http, Uri registry)
 {
     private const string Avro = "AVRO";
     private const int MaxRequests = 8;
 
-    private readonly JsonService _service = new(http, registry, "The schema registry", "application/vnd.schemaregistry.v1+json");
+    private readonly JsonService _service =
+        new(http, registry, "The schema registry", "application/vnd.schemaregistry.v1+json");
 
-    /// <summary>A page of the subjects whose names contain a string, ordered by name. Details are requested only for that page.</summary>
+    /// <summary>
+    /// A page of the subjects whose names contain a string, ordered by name. Details are requested only for that page.
+    /// </summary>
     /// <param name="context">One of <see cref="ListContextsAsync"/>; null for all.</param>
     public async Task<SubjectPage> FindSubjectsAsync(
         string text, int skip, int take, string? context = null, CancellationToken cancellation = default)
     {
         var names = ReadStrings(await _service.GetAsync("subjects", cancellation).ConfigureAwait(false))
-            .Where(name => name.Contains(text, StringComparison.OrdinalIgnoreCase) && (context is null || SchemaContexts.Of(name) == context))
+            .Where(
+                name => name.Contains(text, StringComparison.OrdinalIgnoreCase)
+                    && (context is null || SchemaContexts.Of(name) == context))
             .Order(StringComparer.Ordinal)
             .ToList();
         var page = names.Skip(skip).Take(take).ToList();
@@ -37,14 +43,17 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     /// <summary>The numbers of a subject's versions, the oldest first.</summary>
     public async Task<IReadOnlyList<int>> ListVersionsAsync(string subject, CancellationToken cancellation = default)
     {
-        var versions = await GetArrayAsync($"subjects/{EscapeForUrl(subject)}/versions", cancellation).ConfigureAwait(false);
+        var versions =
+            await GetArrayAsync($"subjects/{EscapeForUrl(subject)}/versions", cancellation).ConfigureAwait(false);
         return [.. versions.Select(version => version!.GetValue<int>())];
     }
 
     /// <param name="version">Null for the latest.</param>
-    public async Task<SubjectVersion> GetVersionAsync(string subject, int? version, CancellationToken cancellation = default)
+    public async Task<SubjectVersion> GetVersionAsync(
+        string subject, int? version, CancellationToken cancellation = default)
     {
-        var response = (await _service.GetAsync($"subjects/{EscapeForUrl(subject)}/versions/{version?.ToString(provider: null) ?? "latest"}", cancellation)
+        var response = (await _service.GetAsync(
+            $"subjects/{EscapeForUrl(subject)}/versions/{version?.ToString(provider: null) ?? "latest"}", cancellation)
             .ConfigureAwait(false))!;
         return new SubjectVersion(
             subject,
@@ -65,7 +74,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         foreach (var id in ids.Select(id => id!.GetValue<int>()))
         {
             // Each context has its own ids.
-            var path = $"schemas/ids/{id}/versions?subject={EscapeForUrl(SchemaContexts.LevelOf(SchemaContexts.Of(subject)))}";
+            var path =
+                $"schemas/ids/{id}/versions?subject={EscapeForUrl(SchemaContexts.LevelOf(SchemaContexts.Of(subject)))}";
             var versions = await GetArrayAsync(path, cancellation).ConfigureAwait(false);
             referrers.AddRange(versions.Select(node => ((string)node!["subject"]!, node["version"]!.GetValue<int>())));
         }
@@ -74,7 +84,9 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     }
 
     /// <summary>Finds out whether a schema could be registered. Registers nothing.</summary>
-    /// <param name="against">The version to compare with; null for all versions that the subject's compatibility level requires.</param>
+    /// <param name="against">
+    /// The version to compare with; null for all versions that the subject's compatibility level requires.
+    /// </param>
     /// <returns>The problems; empty if the schema can be registered.</returns>
     public async Task<IReadOnlyList<SchemaProblem>> CheckAsync(
         string subject,
@@ -88,7 +100,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         var path = $"compatibility/subjects/{EscapeForUrl(subject)}/versions{versionPath}?verbose=true";
         try
         {
-            var response = (await _service.SendAsync(HttpMethod.Post, path, Body(type, text, references), cancellation).ConfigureAwait(false))!;
+            var response = (await _service.SendAsync(HttpMethod.Post, path, Body(type, text, references), cancellation)
+                .ConfigureAwait(false))!;
             if (response["is_compatible"]!.GetValue<bool>())
             {
                 return [];
@@ -97,7 +110,10 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             var problems = SchemaProblems.Read(ReadStrings(response["messages"]));
             if (problems.Count == 0)
             {
-                return [new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true)];
+                return
+                [
+                    new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true),
+                ];
             }
 
             return problems;
@@ -112,7 +128,11 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     /// <summary>Registers a schema as the next version of a subject. The first version creates the subject.</summary>
     /// <returns>The schema's id.</returns>
     public async Task<int> RegisterAsync(
-        string subject, string type, string text, IReadOnlyList<SchemaReference> references, CancellationToken cancellation = default)
+        string subject,
+        string type,
+        string text,
+        IReadOnlyList<SchemaReference> references,
+        CancellationToken cancellation = default)
     {
         var path = $"subjects/{EscapeForUrl(subject)}/versions";
         var response = await _service.SendAsync(HttpMethod.Post, path, Body(type, text, references), cancellation)
@@ -125,7 +145,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     public Task DeleteAsync(string subject, int? version = null, CancellationToken cancellation = default)
     {
         var versionPath = version is { } number ? $"/versions/{number}" : "";
-        return _service.SendAsync(HttpMethod.Delete, $"subjects/{EscapeForUrl(subject)}{versionPath}", null, cancellation);
+        return _service.SendAsync(
+            HttpMethod.Delete, $"subjects/{EscapeForUrl(subject)}{versionPath}", null, cancellation);
     }
 
     /// <summary>The contexts that have subjects, and the default one.</summary>
@@ -133,9 +154,11 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         [.. ReadStrings(await _service.GetAsync("contexts", cancellation).ConfigureAwait(false))];
 
     /// <param name="level">A subject, or what <see cref="SchemaContexts.LevelOf"/> returns.</param>
-    public async Task<SettingValue> GetAsync(RegistrySetting setting, string level, CancellationToken cancellation = default)
+    public async Task<SettingValue> GetAsync(
+        RegistrySetting setting, string level, CancellationToken cancellation = default)
     {
-        var inForce = await _service.GetAsync($"{BuildSettingPath(setting, level)}?defaultToGlobal=true", cancellation).ConfigureAwait(false);
+        var inForce = await _service.GetAsync($"{BuildSettingPath(setting, level)}?defaultToGlobal=true", cancellation)
+            .ConfigureAwait(false);
         var effectiveValue = (string?)inForce?[setting.Responded] ?? setting.Values[0];
         var ownSettings = await GetOwnSettingsAsync(setting, level, cancellation).ConfigureAwait(false);
         return new SettingValue(effectiveValue, (string?)ownSettings?[setting.Responded]);
@@ -143,7 +166,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
 
     /// <param name="level">As in <see cref="GetAsync"/>.</param>
     /// <param name="value">One of the setting's values; null to follow the next wider level.</param>
-    public async Task SetAsync(RegistrySetting setting, string level, string? value, CancellationToken cancellation = default)
+    public async Task SetAsync(
+        RegistrySetting setting, string level, string? value, CancellationToken cancellation = default)
     {
         var path = BuildSettingPath(setting, level);
         if (value is null)
@@ -161,7 +185,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             }
         }
 
-        // Without force, IMPORT is refused where there are schemas, and erases those that were deleted softly, which records may still need.
+        // Without force, IMPORT is refused where there are schemas, and erases those that were deleted softly, which
+        // records may still need.
         if (value == RegistrySetting.Import)
         {
             path += "?force=true";
@@ -178,7 +203,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         {
             var latest = await GetVersionAsync(subject, null, cancellation).ConfigureAwait(false);
             var versions = await ListVersionsAsync(subject, cancellation).ConfigureAwait(false);
-            var compatibility = await GetAsync(RegistrySetting.Compatibility, subject, cancellation).ConfigureAwait(false);
+            var compatibility =
+                await GetAsync(RegistrySetting.Compatibility, subject, cancellation).ConfigureAwait(false);
             var mode = await GetAsync(RegistrySetting.Mode, subject, cancellation).ConfigureAwait(false);
             return new SubjectSummary(subject, latest.Type, versions.Count, latest.Version, compatibility, mode);
         }
@@ -194,11 +220,13 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         return response?.AsArray() ?? [];
     }
 
-    private async Task<JsonObject?> GetOwnSettingsAsync(RegistrySetting setting, string level, CancellationToken cancellation)
+    private async Task<JsonObject?> GetOwnSettingsAsync(
+        RegistrySetting setting, string level, CancellationToken cancellation)
     {
         try
         {
-            return await _service.GetAsync(BuildSettingPath(setting, level), cancellation).ConfigureAwait(false) as JsonObject;
+            return await _service.GetAsync(BuildSettingPath(setting, level), cancellation).ConfigureAwait(false)
+                as JsonObject;
         }
         catch (ServiceException e) when (e.IsNotFound)
         {
@@ -206,7 +234,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         }
     }
 
-    private static string BuildSettingPath(RegistrySetting setting, string level) => level.Length == 0 ? setting.Path : $"{setting.Path}/{EscapeForUrl(level)}";
+    private static string BuildSettingPath(RegistrySetting setting, string level) =>
+        level.Length == 0 ? setting.Path : $"{setting.Path}/{EscapeForUrl(level)}";
 
     public static JsonObject Body(string type, string text, IReadOnlyList<SchemaReference> references)
     {
@@ -221,7 +250,12 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         {
             body["references"] = new JsonArray(
                 [.. references.Select(reference =>
-                    new JsonObject { ["name"] = reference.Name, ["subject"] = reference.Subject, ["version"] = reference.Version })]);
+                    new JsonObject
+                    {
+                        ["name"] = reference.Name,
+                        ["subject"] = reference.Subject,
+                        ["version"] = reference.Version,
+                    })]);
         }
 
         return body;
@@ -230,10 +264,13 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     private static IReadOnlyList<SchemaReference> ReadReferences(JsonNode? references) =>
         [
             .. (references as JsonArray ?? [])
-                .Select(node => new SchemaReference((string)node!["name"]!, (string)node["subject"]!, node["version"]!.GetValue<int>()))
+                .Select(
+                    node => new SchemaReference(
+                        (string)node!["name"]!, (string)node["subject"]!, node["version"]!.GetValue<int>()))
         ];
 
-    private static IEnumerable<string> ReadStrings(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
+    private static IEnumerable<string> ReadStrings(JsonNode? array) =>
+        (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 
     private static string EscapeForUrl(string text) => Uri.EscapeDataString(text);
 }

@@ -17,7 +17,8 @@ public sealed class JsonService(HttpClient http, Uri address, string name, strin
     /// <returns>Null where the response has no body.</returns>
     /// <exception cref="ServiceException">The service refuses.</exception>
     /// <exception cref="HttpRequestException">There is no response.</exception>
-    public async Task<JsonNode?> SendAsync(HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
+    public async Task<JsonNode?> SendAsync(
+        HttpMethod method, string path, JsonNode? body, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(method, new Uri(_address, path));
         request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
@@ -39,13 +40,15 @@ public sealed class JsonService(HttpClient http, Uri address, string name, strin
 
         if (!isJson)
         {
-            throw new ServiceException((int)response.StatusCode, $"{name} responds with something else than JSON. Is {_address} its address?");
+            throw new ServiceException(
+                (int)response.StatusCode, $"{name} responds with something else than JSON. Is {_address} its address?");
         }
 
         return node;
     }
 
-    public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) => SendAsync(HttpMethod.Get, path, null, cancellation);
+    public Task<JsonNode?> GetAsync(string path, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Get, path, null, cancellation);
 
     private static JsonNode? ParseBody(string text, out bool isJson)
     {

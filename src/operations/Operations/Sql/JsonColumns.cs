@@ -10,10 +10,12 @@ internal static class JsonColumns
 
     private const int MaxLevels = 8;
 
-    private static readonly string[] PseudoColumns = ["ROWKEY", "ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
+    private static readonly string[] PseudoColumns =
+        ["ROWKEY", "ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
 
     /// <returns>Definitions such as <c>`AMOUNT` DOUBLE</c>, in the order in which the fields first occur.</returns>
-    public static IEnumerable<string> Of(IEnumerable<JsonElement> objects) => DefineColumns(GroupValuesByField(objects).Take(MaxFields), PseudoColumns, level: 0);
+    public static IEnumerable<string> Of(IEnumerable<JsonElement> objects) =>
+        DefineColumns(GroupValuesByField(objects).Take(MaxFields), PseudoColumns, level: 0);
 
     private static List<IGrouping<string, JsonElement>> GroupValuesByField(IEnumerable<JsonElement> objects) =>
     [
@@ -21,7 +23,8 @@ internal static class JsonColumns
         .GroupBy(field => field.Name, field => field.Value)
     ];
 
-    private static IEnumerable<string> DefineColumns(IEnumerable<IGrouping<string, JsonElement>> fields, string[] reservedNames, int level)
+    private static IEnumerable<string> DefineColumns(
+        IEnumerable<IGrouping<string, JsonElement>> fields, string[] reservedNames, int level)
     {
         foreach (var sameName in fields.GroupBy(field => field.Key.ToUpperInvariant()))
         {
@@ -39,7 +42,10 @@ internal static class JsonColumns
     private static string InferType(IEnumerable<JsonElement> samples, int level)
     {
         var values = samples.Where(value => value.ValueKind != JsonValueKind.Null).ToList();
-        var kinds = values.Select(value => value.ValueKind == JsonValueKind.False ? JsonValueKind.True : value.ValueKind).Distinct().ToList();
+        var kinds = values.Select(
+            value => value.ValueKind == JsonValueKind.False ? JsonValueKind.True : value.ValueKind)
+            .Distinct()
+            .ToList();
         if (kinds.Count != 1 || level >= MaxLevels)
         {
             return "STRING";
@@ -50,7 +56,8 @@ internal static class JsonColumns
             JsonValueKind.True => "BOOLEAN",
             JsonValueKind.Number when values.TrueForAll(value => value.TryGetInt64(out _)) => "BIGINT",
             // A DOUBLE would drop digits of whole numbers that are too long for a BIGINT.
-            JsonValueKind.Number when values.Exists(value => value.GetRawText().AsSpan().ContainsAny(".eE")) => "DOUBLE",
+            JsonValueKind.Number when values.Exists(value => value.GetRawText().AsSpan().ContainsAny(".eE")) =>
+                "DOUBLE",
             JsonValueKind.Array => $"ARRAY<{InferType(values.SelectMany(value => value.EnumerateArray()), level + 1)}>",
             JsonValueKind.Object when GroupValuesByField(values) is { Count: > 0 and <= MaxFields } fields =>
                 $"STRUCT<{string.Join(", ", DefineColumns(fields, [], level + 1))}>",

@@ -3,8 +3,13 @@ using Milena.Operations.Groups;
 
 namespace Milena.Operations.Sql;
 
-/// <summary>Computes how many records persistent queries read per second, from the offsets that their groups commit. Not thread-safe.</summary>
-/// <remarks>Offsets cover all nodes, and ksqlDB has them too. Transaction markers and compacted records count as read.</remarks>
+/// <summary>
+/// Computes how many records persistent queries read per second, from the offsets that their groups commit. Not
+/// thread-safe.
+/// </summary>
+/// <remarks>
+/// Offsets cover all nodes, and ksqlDB has them too. Transaction markers and compacted records count as read.
+/// </remarks>
 public sealed class QueryRates(TimeProvider time)
 {
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
@@ -34,7 +39,8 @@ public sealed class QueryRates(TimeProvider time)
                 var inputs = query.Reads.SelectMany(name => topics[name]).ToHashSet();
                 var offsets = lag.Partitions.Where(read => inputs.Contains(read.Partition.Topic))
                     .ToDictionary(read => read.Partition, read => read.Committed);
-                var samples = _samples.GetValueOrDefault(query.Id, []).FindAll(sample => time.GetElapsedTime(sample.At, now) <= Window);
+                var samples = _samples.GetValueOrDefault(query.Id, [])
+                    .FindAll(sample => time.GetElapsedTime(sample.At, now) <= Window);
                 samples.Add(new Sample(now, offsets));
                 kept[query.Id] = samples;
                 var span = time.GetElapsedTime(samples[0].At, now);
@@ -51,7 +57,8 @@ public sealed class QueryRates(TimeProvider time)
 
     /// <summary>The first commit of a partition does not say where reading began, so it counts nothing.</summary>
     private static long CountRecordsBetween(Sample older, Sample newer) =>
-        newer.Offsets.Sum(offset => Math.Max(0, offset.Value - older.Offsets.GetValueOrDefault(offset.Key, offset.Value)));
+        newer.Offsets.Sum(
+            offset => Math.Max(0, offset.Value - older.Offsets.GetValueOrDefault(offset.Key, offset.Value)));
 
     private sealed record Sample(long At, Dictionary<TopicPartition, long> Offsets);
 }

@@ -78,7 +78,9 @@ public sealed partial class ResultFile
         }
         else
         {
-            var values = row.Zip(_columns, (value, column) => value?.Length > maxLength ? ToJsonString(value) : FormatJsonValue(value, column));
+            var values = row.Zip(
+                _columns,
+                (value, column) => value?.Length > maxLength ? ToJsonString(value) : FormatJsonValue(value, column));
             var members = string.Join(',', _members.Zip(values, (member, value) => $"{member}:{value}"));
             var separator = Rows == 0 ? "" : ",";
             Write($"{separator}\n{{{members}}}");
@@ -122,14 +124,19 @@ public sealed partial class ResultFile
     }
 
     /// <summary>False for NaN and the infinities.</summary>
-    private static bool IsNumber(string value, SqlColumn column) => SqlSeries.IsNumber(column) && value is [.., >= '0' and <= '9'];
+    private static bool IsNumber(string value, SqlColumn column) =>
+        SqlSeries.IsNumber(column) && value is [.., >= '0' and <= '9'];
 
-    private static string ToJsonString(string text) => $"\"{JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text), RecordDecoder.PlainJson.Encoder)}\"";
+    private static string ToJsonString(string text) =>
+        $"\"{JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text), RecordDecoder.PlainJson.Encoder)}\"";
 
     private void Write(string text) => _output.Write(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Text that a spreadsheet would change although it is quoted: 007, +4930, 1.10, 12E3, a long id, or -Infinity.</summary>
-    [GeneratedRegex(@"^(-?0\d+|\+[\d.]+|-?\d*\.\d*0|[+-]?[\d.]+E[+-]?\d+|-?\d{12,}|[+-](Infinity|NaN))\z", RegexOptions.IgnoreCase)]
+    /// <summary>
+    /// Text that a spreadsheet would change although it is quoted: 007, +4930, 1.10, 12E3, a long id, or -Infinity.
+    /// </summary>
+    [GeneratedRegex(
+        @"^(-?0\d+|\+[\d.]+|-?\d*\.\d*0|[+-]?[\d.]+E[+-]?\d+|-?\d{12,}|[+-](Infinity|NaN))\z", RegexOptions.IgnoreCase)]
     private static partial Regex ChangedAsNumber();
 
     [GeneratedRegex("^(BOOLEAN|ARRAY|MAP|STRUCT)")]

@@ -28,7 +28,13 @@ public sealed record CatalogSource(
 /// <param name="Group">The consumer group that it reads with.</param>
 /// <param name="Failure">Why it failed last; null if it has not.</param>
 public sealed record CatalogQuery(
-    string Id, string Statement, string State, IReadOnlyList<string> Reads, IReadOnlyList<string> Writes, string? Group, QueryFailure? Failure)
+    string Id,
+    string Statement,
+    string State,
+    IReadOnlyList<string> Reads,
+    IReadOnlyList<string> Writes,
+    string? Group,
+    QueryFailure? Failure)
 {
     public bool HasFailed => State is "ERROR" or "UNRESPONSIVE";
 
@@ -53,9 +59,14 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
     /// <exception cref="SqlClientException">The server refuses the request.</exception>
     public static async Task<SqlCatalog> LoadAsync(SqlClient sql, CancellationToken cancellation = default)
     {
-        var results = await sql.ExecuteAsync("SHOW STREAMS EXTENDED; SHOW TABLES EXTENDED; SHOW QUERIES EXTENDED;", cancellation);
-        var sources = results.SelectMany(result => ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(result.Json, "sourceDescriptions"), ParseSource));
-        return new SqlCatalog([.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)], ParsePersistentQueries(results.Select(result => result.Json)));
+        var results =
+            await sql.ExecuteAsync("SHOW STREAMS EXTENDED; SHOW TABLES EXTENDED; SHOW QUERIES EXTENDED;", cancellation);
+        var sources = results.SelectMany(
+            result => ResponseParser.ParseList(
+                ResponseParser.GetPropertyOrDefault(result.Json, "sourceDescriptions"), ParseSource));
+        return new SqlCatalog(
+            [.. sources.OrderBy(source => source.Name, StringComparer.Ordinal)],
+            ParsePersistentQueries(results.Select(result => result.Json)));
     }
 
     /// <summary>The statements that create the server's custom types, ordered by name.</summary>
@@ -64,7 +75,8 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         .. (await sql.ExecuteAsync("SHOW TYPES;", cancellation))
             .SelectMany(result => ResponseParser.GetPropertyOrDefault(result.Json, "types").EnumerateObject())
             .OrderBy(type => type.Name, StringComparer.Ordinal)
-            .Select(type => $"CREATE TYPE {SqlNames.QuoteIfNeeded(type.Name)} AS {ResponseParser.FormatType(type.Value)};"),
+            .Select(
+                type => $"CREATE TYPE {SqlNames.QuoteIfNeeded(type.Name)} AS {ResponseParser.FormatType(type.Value)};"),
     ];
 
     /// <returns>A warning if the setting has no effect on a statement; otherwise null.</returns>
@@ -73,21 +85,30 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         sql.CheckPropertyAsync(name, cancellation);
 
     /// <summary>The server's settings that have a value.</summary>
-    public static async Task<IReadOnlyDictionary<string, string>> LoadSettingsAsync(SqlClient sql, CancellationToken cancellation) =>
+    public static async Task<IReadOnlyDictionary<string, string>> LoadSettingsAsync(
+        SqlClient sql, CancellationToken cancellation) =>
         (await sql.ExecuteAsync("SHOW PROPERTIES;", cancellation))
-            .SelectMany(result => ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(result.Json, "properties"), property => property))
-            .Select(property => (Name: ResponseParser.GetText(property, "name"), Value: ResponseParser.GetText(property, "value")))
+            .SelectMany(
+                result => ResponseParser.ParseList(
+                    ResponseParser.GetPropertyOrDefault(result.Json, "properties"), property => property))
+            .Select(
+                property =>
+                    (Name: ResponseParser.GetText(property, "name"), Value: ResponseParser.GetText(property, "value")))
             .Where(property => property.Value.Length > 0)
             .DistinctBy(property => property.Name)
             .ToDictionary();
 
     /// <inheritdoc cref="LoadAsync"/>
-    public static async Task<IReadOnlyList<CatalogQuery>> LoadQueriesAsync(SqlClient sql, CancellationToken cancellation = default) =>
-        ParsePersistentQueries((await sql.ExecuteAsync("SHOW QUERIES EXTENDED;", cancellation)).Select(result => result.Json));
+    public static async Task<IReadOnlyList<CatalogQuery>> LoadQueriesAsync(
+        SqlClient sql, CancellationToken cancellation = default) =>
+        ParsePersistentQueries(
+            (await sql.ExecuteAsync("SHOW QUERIES EXTENDED;", cancellation)).Select(result => result.Json));
 
     private static List<CatalogQuery> ParsePersistentQueries(IEnumerable<JsonElement> results) =>
     [
-        .. results.SelectMany(result => ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(result, "queryDescriptions"), query => query))
+        .. results.SelectMany(
+            result => ResponseParser.ParseList(
+                ResponseParser.GetPropertyOrDefault(result, "queryDescriptions"), query => query))
             .Where(query => ResponseParser.GetText(query, "queryType") == "PERSISTENT")
             .Select(ParseQuery)
             .OrderBy(query => query.Id, StringComparer.Ordinal),
@@ -110,7 +131,8 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "sources"), source => source.ToString()),
         ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "sinks"), sink => sink.ToString()),
         ResponseParser.GetText(query, "consumerGroupId") is { Length: > 0 } group ? group : null,
-        ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "queryErrors"), ParseFailure).MaxBy(failure => failure.Time))
+        ResponseParser.ParseList(ResponseParser.GetPropertyOrDefault(query, "queryErrors"), ParseFailure)
+            .MaxBy(failure => failure.Time))
     {
         Settings = ParseOverriddenSettings(query),
         Dropped = SqlResponses.DroppedOf(query),
@@ -129,7 +151,8 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
 
     private static Dictionary<string, string> ParseOverriddenSettings(JsonElement query)
     {
-        if (ResponseParser.GetPropertyOrDefault(query, "overriddenProperties") is not { ValueKind: JsonValueKind.Object } settings)
+        if (ResponseParser.GetPropertyOrDefault(query, "overriddenProperties")
+            is not { ValueKind: JsonValueKind.Object } settings)
         {
             return [];
         }

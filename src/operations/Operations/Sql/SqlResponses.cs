@@ -11,7 +11,8 @@ internal static class SqlResponses
     private static readonly string[] DescriptionMembers = ["sourceDescription", "queryDescription"];
 
     /// <returns>Null where the result has none.</returns>
-    public static (IReadOnlyList<SqlColumn> Columns, IReadOnlyList<IReadOnlyList<string?>> Rows)? TableOf(SqlResult result)
+    public static (IReadOnlyList<SqlColumn> Columns, IReadOnlyList<IReadOnlyList<string?>> Rows)? TableOf(
+        SqlResult result)
     {
         foreach (var name in DescriptionMembers)
         {
@@ -24,12 +25,21 @@ internal static class SqlResponses
         }
 
         // Lists of streams, topics, properties and so on all have one shape: objects with a few strings and numbers.
-        foreach (var list in result.Json.EnumerateObject().Where(property => property.Name != "warnings").Select(property => property.Value))
+        foreach (var list in result.Json.EnumerateObject()
+            .Where(property => property.Name != "warnings")
+            .Select(property => property.Value))
         {
-            if (list.ValueKind == JsonValueKind.Array && list.EnumerateArray().FirstOrDefault() is { ValueKind: JsonValueKind.Object } first)
+            if (list.ValueKind == JsonValueKind.Array
+                && list.EnumerateArray().FirstOrDefault() is { ValueKind: JsonValueKind.Object } first)
             {
-                string[] names = [.. first.EnumerateObject().Where(property => FitsInCell(property.Value)).Select(property => property.Name)];
-                var rows = list.EnumerateArray().Select(item => names.Select(name => TextOf(GetDisplayValue(item, name))).ToArray());
+                string[] names =
+                [
+                    .. first.EnumerateObject()
+                        .Where(property => FitsInCell(property.Value))
+                        .Select(property => property.Name),
+                ];
+                var rows = list.EnumerateArray()
+                    .Select(item => names.Select(name => TextOf(GetDisplayValue(item, name))).ToArray());
                 return (CreateStringColumns([.. names.Select(FormatTitle)]), [.. rows]);
             }
         }
@@ -45,20 +55,25 @@ internal static class SqlResponses
         return text.Length > 0 ? text : null;
     }
 
-    /// <summary>The server's warnings, and one for each listed or described query that is not healthy or has dropped records.</summary>
+    /// <summary>
+    /// The server's warnings, and one for each listed or described query that is not healthy or has dropped records.
+    /// </summary>
     public static IEnumerable<string> WarningsOf(SqlResult result)
     {
         var json = result.Json;
         var source = ResponseParser.GetPropertyOrDefault(json, "sourceDescription");
         JsonElement[] lists =
         [
-            ResponseParser.GetPropertyOrDefault(json, "queries"), ResponseParser.GetPropertyOrDefault(json, "queryDescriptions"),
-            ResponseParser.GetPropertyOrDefault(source, "readQueries"), ResponseParser.GetPropertyOrDefault(source, "writeQueries"),
+            ResponseParser.GetPropertyOrDefault(json, "queries"),
+            ResponseParser.GetPropertyOrDefault(json, "queryDescriptions"),
+            ResponseParser.GetPropertyOrDefault(source, "readQueries"),
+            ResponseParser.GetPropertyOrDefault(source, "writeQueries"),
         ];
         var queries = lists.SelectMany(list => ResponseParser.ParseList(list, query => query))
             .Append(ResponseParser.GetPropertyOrDefault(json, "queryDescription"));
         var serverWarnings = ResponseParser.ParseList(
-            ResponseParser.GetPropertyOrDefault(json, "warnings"), warning => ResponseParser.GetText(warning, "message"));
+            ResponseParser.GetPropertyOrDefault(json, "warnings"),
+            warning => ResponseParser.GetText(warning, "message"));
         var queryWarnings =
             from query in queries
             from problem in new[] { HealthOf(query)?.Reason, DroppedOf(query)?.ToString() }
@@ -110,11 +125,13 @@ internal static class SqlResponses
     private static bool FitsInCell(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Object => false,
-        JsonValueKind.Array => value.EnumerateArray().All(item => item.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)),
+        JsonValueKind.Array =>
+            value.EnumerateArray().All(item => item.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)),
         _ => true,
     };
 
-    private static SqlColumn[] CreateStringColumns(params string[] names) => [.. names.Select(name => new SqlColumn(name, "STRING"))];
+    private static SqlColumn[] CreateStringColumns(params string[] names) =>
+        [.. names.Select(name => new SqlColumn(name, "STRING"))];
 
     /// <summary>Turns <c>keyFormat</c> into "Key format".</summary>
     private static string FormatTitle(string name) => string.Concat(name.Select(FormatTitleLetter));

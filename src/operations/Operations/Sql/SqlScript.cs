@@ -42,7 +42,9 @@ public static partial class SqlScript
         {
             if (text[start..end].Trim() is { Length: > 0 } statement && statement != ";")
             {
-                statements.Add(new ScriptStatement(statement, start + text[start..end].IndexOf(statement, StringComparison.Ordinal)));
+                statements.Add(
+                    new ScriptStatement(
+                        statement, start + text[start..end].IndexOf(statement, StringComparison.Ordinal)));
             }
 
             scanner = new SqlScanner();
@@ -75,7 +77,10 @@ public static partial class SqlScript
         return null;
     }
 
-    /// <summary>Removes the line and column from a message. They are relative to one statement, and mislead in a script of several.</summary>
+    /// <summary>
+    /// Removes the line and column from a message. They are relative to one statement, and mislead in a script of
+    /// several.
+    /// </summary>
     public static string WithoutPosition(string message)
     {
         if (LineAndColumn().Match(message) is not { Success: true, Index: 0 } place)

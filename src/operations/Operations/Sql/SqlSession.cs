@@ -44,7 +44,8 @@ public sealed partial class SqlSession(SqlClient sql)
 
         foreach (var statement in SqlScript.Split(text))
         {
-            var configuredClient = _properties.Aggregate(sql, (client, property) => client.With(property.Key, property.Value));
+            var configuredClient = _properties.Aggregate(
+                sql, (client, property) => client.With(property.Key, property.Value));
             var run = new StatementRun(configuredClient, statement.Text);
             AddRun(run);
             if (!await run.RunAsync(cancellation))

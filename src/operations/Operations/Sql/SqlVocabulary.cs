@@ -4,17 +4,23 @@ namespace Milena.Operations.Sql;
 
 /// <summary>What can be completed while a user types.</summary>
 /// <param name="Phrases">Words of SQL.</param>
-public sealed record SqlVocabulary(IReadOnlyList<string> Phrases, IReadOnlyList<string> Functions, IReadOnlyList<KnownSource> Sources)
+public sealed record SqlVocabulary(
+    IReadOnlyList<string> Phrases, IReadOnlyList<string> Functions, IReadOnlyList<KnownSource> Sources)
 {
     /// <summary>At most this many streams and tables are offered for completion.</summary>
     private const int MaxSources = 500;
 
     /// <exception cref="SqlClientException">The server refuses the request.</exception>
-    public static async Task<IReadOnlyList<string>> LoadFunctionsAsync(SqlClient sql, CancellationToken cancellation = default)
+    public static async Task<IReadOnlyList<string>> LoadFunctionsAsync(
+        SqlClient sql, CancellationToken cancellation = default)
     {
         var results = await sql.ExecuteAsync("LIST FUNCTIONS;", cancellation);
         var lists = results.Select(result => ResponseParser.GetPropertyOrDefault(result.Json, "functions"));
-        return [.. lists.SelectMany(list => ResponseParser.ParseList(list, function => ResponseParser.GetText(function, "name")))];
+        return
+        [
+            .. lists.SelectMany(
+                list => ResponseParser.ParseList(list, function => ResponseParser.GetText(function, "name"))),
+        ];
     }
 
     public static SqlVocabulary Of(SqlCatalog catalog, IReadOnlyList<string> functions) =>
@@ -23,7 +29,8 @@ public sealed record SqlVocabulary(IReadOnlyList<string> Phrases, IReadOnlyList<
     private static KnownSource ToKnownSource(CatalogSource source)
     {
         var kind = source.IsTable ? "table" : "stream";
-        var columns = source.Columns.Select(column => new KnownColumn(SqlNames.QuoteIfNeeded(column.Name), column.Type));
+        var columns = source.Columns.Select(
+            column => new KnownColumn(SqlNames.QuoteIfNeeded(column.Name), column.Type));
         return new KnownSource(source.Name, source.InSql, kind, [.. columns]);
     }
 }

@@ -7,7 +7,9 @@ namespace Milena.Operations.Sql;
 
 /// <summary>The output of a statement so far.</summary>
 /// <param name="Columns">Empty until they are known, and for statements without rows.</param>
-/// <param name="Rows">The rows that are kept: the newest first for a push query or PRINT, otherwise the first rows. SQL's NULL is null.</param>
+/// <param name="Rows">
+/// The rows that are kept: the newest first for a push query or PRINT, otherwise the first rows. SQL's NULL is null.
+/// </param>
 /// <param name="Count">How many rows came.</param>
 /// <param name="IsCut">Whether there are more rows than were read.</param>
 /// <param name="Message">The server's message, for statements without rows.</param>
@@ -60,7 +62,8 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         {
             lock (_lock)
             {
-                return new StatementOutput(_columns, [.. _rows], _count, _isCut, _time.IsRunning, _time.Elapsed, _message, _failure)
+                return new StatementOutput(
+                    _columns, [.. _rows], _count, _isCut, _time.IsRunning, _time.Elapsed, _message, _failure)
                 {
                     Warning = _warning,
                 };
@@ -68,7 +71,9 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         }
     }
 
-    /// <summary>Returns at the end of the statement, or when it was cancelled. A failure is part of the output.</summary>
+    /// <summary>
+    /// Returns at the end of the statement, or when it was cancelled. A failure is part of the output.
+    /// </summary>
     /// <returns>Whether the following statements may run.</returns>
     public async Task<bool> RunAsync(CancellationToken cancellation)
     {
@@ -94,7 +99,9 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         {
             return false;
         }
-        catch (Exception e) when (e is SqlClientException or HttpRequestException or IOException or OperationCanceledException or JsonException)
+        catch (Exception e)
+            when (e is SqlClientException or HttpRequestException or IOException or OperationCanceledException
+                or JsonException)
         {
             lock (_lock)
             {
@@ -112,7 +119,9 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         }
     }
 
-    /// <summary>Writes the kept rows, the oldest first. A pull query whose rows or values were not all kept runs again.</summary>
+    /// <summary>
+    /// Writes the kept rows, the oldest first. A pull query whose rows or values were not all kept runs again.
+    /// </summary>
     /// <exception cref="SqlClientException">The query fails when it runs again.</exception>
     public async Task<ResultFile> ExportAsync(Stream destination, ResultFormat format, CancellationToken cancellation)
     {
@@ -138,7 +147,8 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     private static bool IsTruncated(StatementOutput output) =>
         output.IsCut || output.Rows.Any(row => row.Any(value => value?.Length > MaxValueLength));
 
-    private async Task<ResultFile> ExportAllAsync(Stream destination, ResultFormat format, CancellationToken cancellation)
+    private async Task<ResultFile> ExportAllAsync(
+        Stream destination, ResultFormat format, CancellationToken cancellation)
     {
         await using var query = await sql.OpenQueryAsync(statement, cancellation);
         var file = new ResultFile(destination, format, query.Columns);
@@ -247,7 +257,8 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
 
     private static long CountCharacters(IReadOnlyList<string?> row) => row.Sum(value => value?.Length ?? 0);
 
-    private static string? TruncateValue(string? value) => value is { Length: > MaxValueLength } ? $"{value[..MaxValueLength]}…" : value;
+    private static string? TruncateValue(string? value) =>
+        value is { Length: > MaxValueLength } ? $"{value[..MaxValueLength]}…" : value;
 
     [GeneratedRegex(@"^\s*((SELECT|WITH)\b|\()", RegexOptions.IgnoreCase)]
     private static partial Regex Asks();

@@ -6,7 +6,9 @@ using Milena.Operations.Services;
 
 namespace Milena.Operations.Sql;
 
-/// <summary>A CREATE STREAM for a topic, made from its schemas or its newest records. A user checks it and runs it.</summary>
+/// <summary>
+/// A CREATE STREAM for a topic, made from its schemas or its newest records. A user checks it and runs it.
+/// </summary>
 /// <param name="Name">The name of the stream.</param>
 /// <param name="Records">From how many records the columns were guessed; 0 if a schema gives them.</param>
 public sealed partial record StreamDraft(string Name, string Statement, int Records)
@@ -18,7 +20,11 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
     /// <returns>Null if the topic has neither a value nor a schema.</returns>
     /// <exception cref="Client.ClientException">The topic cannot be read.</exception>
     public static async Task<StreamDraft?> MakeAsync(
-        string topic, SqlCatalog catalog, TopicReader reader, SubjectRegistry? registry, CancellationToken cancellation = default)
+        string topic,
+        SqlCatalog catalog,
+        TopicReader reader,
+        SubjectRegistry? registry,
+        CancellationToken cancellation = default)
     {
         var query = new RecordQuery(topic) { MaxRecords = SampleSize, MaxText = MaxValueLength, MaxBytes = 32 << 20 };
         var records = (await reader.SearchAsync(query, cancellation: cancellation).ConfigureAwait(false)).Records;
@@ -26,10 +32,15 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         var keys = records.Select(record => record.Key).OfType<ShownPart>()
             .Select(key => key.Window is null ? key : new ShownPart(PartFormat.Hex, "", key.Bytes)).ToList();
         // A few damaged records must not decide the format.
-        var values = records.Select(record => record.Value).OfType<ShownPart>().GroupBy(value => value.Format).MaxBy(group => group.Count())?.ToList()
+        var values = records.Select(record => record.Value)
+            .OfType<ShownPart>()
+            .GroupBy(value => value.Format)
+            .MaxBy(group => group.Count())?.ToList()
             ?? [];
-        var keySchema = await FindSchemaPropertiesAsync(topic, "KEY", keys, records.Count == 0, registry, cancellation).ConfigureAwait(false);
-        var valueSchema = await FindSchemaPropertiesAsync(topic, "VALUE", values, values.Count == 0, registry, cancellation).ConfigureAwait(false);
+        var keySchema = await FindSchemaPropertiesAsync(topic, "KEY", keys, records.Count == 0, registry, cancellation)
+            .ConfigureAwait(false);
+        var valueSchema = await FindSchemaPropertiesAsync(
+            topic, "VALUE", values, values.Count == 0, registry, cancellation).ConfigureAwait(false);
         if (values.Count == 0 && valueSchema is null)
         {
             return null;
@@ -58,7 +69,8 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         var guessedFormat = fields.Count > 0 ? "JSON" : "KAFKA";
         var keyProperties = keySchema ?? "KEY_FORMAT='KAFKA'";
         var valueProperties = valueSchema ?? $"VALUE_FORMAT='{guessedFormat}'";
-        var statement = $"CREATE STREAM `{name}`{columnList} WITH (KAFKA_TOPIC='{topic}', {keyProperties}, {valueProperties});";
+        var statement =
+            $"CREATE STREAM `{name}`{columnList} WITH (KAFKA_TOPIC='{topic}', {keyProperties}, {valueProperties});";
         var sampledRecords = valueSchema is null ? values.Count : 0;
         return new StreamDraft(name, statement, sampledRecords);
     }
@@ -74,9 +86,16 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
 
     private static string ToStreamName(string topic) => topic.ToUpperInvariant().Replace('.', '_').Replace('-', '_');
 
-    /// <summary>The properties that make the server take the columns from a schema; null if the keys or values have none.</summary>
+    /// <summary>
+    /// The properties that make the server take the columns from a schema; null if the keys or values have none.
+    /// </summary>
     private static async Task<string?> FindSchemaPropertiesAsync(
-        string topic, string side, List<ShownPart> parts, bool isEmpty, SubjectRegistry? registry, CancellationToken cancellation)
+        string topic,
+        string side,
+        List<ShownPart> parts,
+        bool isEmpty,
+        SubjectRegistry? registry,
+        CancellationToken cancellation)
     {
         var framed = parts.Find(part => part.Format is PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema);
         if (registry is null || (framed is null && !isEmpty))
@@ -86,13 +105,15 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
 
         try
         {
-            var newest = await registry.GetVersionAsync($"{topic}-{side.ToLowerInvariant()}", null, cancellation).ConfigureAwait(false);
+            var newest = await registry.GetVersionAsync($"{topic}-{side.ToLowerInvariant()}", null, cancellation)
+                .ConfigureAwait(false);
             return $"{side}_FORMAT='{(newest.Type == "JSON" ? "JSON_SR" : newest.Type)}'";
         }
         catch (ServiceException e) when (e.IsNotFound)
         {
             // The producers name their subjects after the records, and not after the topic.
-            var format = framed?.Format switch { PartFormat.Avro => "AVRO", PartFormat.Protobuf => "PROTOBUF", _ => "JSON_SR" };
+            var format =
+                framed?.Format switch { PartFormat.Avro => "AVRO", PartFormat.Protobuf => "PROTOBUF", _ => "JSON_SR" };
             return framed?.SchemaId is { } id ? $"{side}_FORMAT='{format}', {side}_SCHEMA_ID={id}" : null;
         }
     }

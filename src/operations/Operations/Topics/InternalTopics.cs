@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Operations.Topics;
 
-/// <summary>Recognizes topics in which services keep their state. Brokers mark only their own topics as internal.</summary>
+/// <summary>
+/// Recognizes topics in which services keep their state. Brokers mark only their own topics as internal.
+/// </summary>
 internal static partial class InternalTopics
 {
     /// <summary>By convention, such a name starts with an underscore, or is one of a Connect worker's three.</summary>

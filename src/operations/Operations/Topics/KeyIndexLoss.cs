@@ -3,12 +3,18 @@ using Milena.Model;
 
 namespace Milena.Operations.Topics;
 
-/// <summary>Detects a config change that removes a topic's key index permanently: with several partitions, it cannot be turned on again.</summary>
+/// <summary>
+/// Detects a config change that removes a topic's key index permanently: with several partitions, it cannot be turned
+/// on again.
+/// </summary>
 public static class KeyIndexLoss
 {
     /// <returns>What is lost, as sentences; null for other changes.</returns>
     public static async Task<string?> FindAsync(
-        AdminClient admin, ConfigResource resource, IEnumerable<ConfigChange> changes, CancellationToken cancellation = default)
+        AdminClient admin,
+        ConfigResource resource,
+        IEnumerable<ConfigChange> changes,
+        CancellationToken cancellation = default)
     {
         if (resource.Type != ConfigResourceType.Topic || !changes.Any(DisablesKeyIndex))
         {

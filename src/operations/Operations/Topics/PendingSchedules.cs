@@ -9,8 +9,9 @@ internal sealed record PendingSchedule(long DueMs, int Partition, long Offset, b
 
 /// <summary>Finds the pending records of a schedule topic that are due first, by reading the topic.</summary>
 /// <remarks>
-/// A pass keeps the earliest candidates, and drops the latest when it has too many. It knows all pending records before the earliest one that it has
-/// dropped. If cancels and deliveries leave too few of those, the next pass begins there, with twice the memory.
+/// A pass keeps the earliest candidates, and drops the latest when it has too many. It knows all pending records before
+/// the earliest one that it has dropped. If cancels and deliveries leave too few of those, the next pass begins there,
+/// with twice the memory.
 /// </remarks>
 /// <param name="firstPassBytes">The memory for the candidates of the first pass.</param>
 internal sealed class PendingSchedules(MilenaClient client, string topic, int firstPassBytes = 32 << 20)
@@ -20,15 +21,21 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
     private static readonly Comparer<PendingSchedule> Order = Comparer<PendingSchedule>.Create(static (left, right) =>
         (left.DueMs, left.Partition, left.Offset).CompareTo((right.DueMs, right.Partition, right.Offset)));
 
-    /// <exception cref="ClientException">The topic is missing, damaged or no schedule topic, or the cluster does not respond.</exception>
+    /// <exception cref="ClientException">
+    /// The topic is missing, damaged or no schedule topic, or the cluster does not respond.
+    /// </exception>
     public async Task<List<PendingSchedule>> ReadAsync(int maxCount, CancellationToken cancellation)
     {
-        var ends = await client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted: true, cancellation).ConfigureAwait(false);
+        var ends = await client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted: true, cancellation)
+            .ConfigureAwait(false);
         var settings = await client.Admin.DescribeConfigsAsync(
             [ConfigResource.Topic(topic)], [Schedules.TargetSetting], cancellation: cancellation).ConfigureAwait(false);
-        if (settings[ConfigResource.Topic(topic)].GetValueOrDefault(Schedules.TargetSetting)?.Value is not { Length: > 0 })
+        if (settings[ConfigResource.Topic(topic)].GetValueOrDefault(Schedules.TargetSetting)?.Value
+            is not { Length: > 0 })
         {
-            throw new ClientException(ErrorCode.InvalidRequest, $"The topic {topic} is no schedule topic: it has no {Schedules.TargetSetting}.");
+            throw new ClientException(
+                ErrorCode.InvalidRequest,
+                $"The topic {topic} is no schedule topic: it has no {Schedules.TargetSetting}.");
         }
 
         var windows = ends.ToDictionary(end => end.Key, end => (From: 0L, To: end.Value.Offset ?? 0));
@@ -46,9 +53,15 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
         return found;
     }
 
-    /// <returns>The pending records from <paramref name="from"/> on and before <c>Dropped</c>, which is null if nothing was dropped.</returns>
+    /// <returns>
+    /// The pending records from <paramref name="from"/> on and before <c>Dropped</c>, which is null if nothing was
+    /// dropped.
+    /// </returns>
     private async Task<(SortedSet<PendingSchedule> Pending, PendingSchedule? Dropped)> ScanTopicAsync(
-        Dictionary<int, (long From, long To)> windows, PendingSchedule? from, int maxBytes, CancellationToken cancellation)
+        Dictionary<int, (long From, long To)> windows,
+        PendingSchedule? from,
+        int maxBytes,
+        CancellationToken cancellation)
     {
         var candidates = new SortedSet<PendingSchedule>(Order);
         var byKey = new Dictionary<(int Partition, string Key), PendingSchedule>();
@@ -56,7 +69,8 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
         var bytes = 0;
         var reader = new WindowReader(client, topic, windows.Count, readCommitted: true);
         await using var closing = reader.ConfigureAwait(false);
-        await foreach (var (record, damage) in reader.StreamAsync(windows, _ => { }, cancellation).ConfigureAwait(false))
+        await foreach (var (record, damage) in reader.StreamAsync(windows, _ => { }, cancellation)
+            .ConfigureAwait(false))
         {
             if (damage is not null)
             {

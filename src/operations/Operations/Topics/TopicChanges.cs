@@ -8,12 +8,16 @@ public static class TopicChanges
 {
     extension(AdminClient admin)
     {
-        /// <summary>Creates an empty topic like another one: as many partitions and replicas, and the same settings of its own.</summary>
+        /// <summary>
+        /// Creates an empty topic like another one: as many partitions and replicas, and the same settings of its own.
+        /// </summary>
         /// <exception cref="ClientException">There is no such topic, or the new one cannot be created.</exception>
-        public async Task<CreatedTopic> CopyTopicAsync(string topic, string name, CancellationToken cancellation = default)
+        public async Task<CreatedTopic> CopyTopicAsync(
+            string topic, string name, CancellationToken cancellation = default)
         {
             var described = await admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false);
-            var settings = await admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation: cancellation).ConfigureAwait(false);
+            var settings = await admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation: cancellation)
+                .ConfigureAwait(false);
             return await admin.CreateTopicAsync(
                 name,
                 described.Partitions.Count,
@@ -25,11 +29,14 @@ public static class TopicChanges
         }
 
         /// <summary>Deletes all current records of a topic, and keeps the topic. Offsets are not reset.</summary>
-        /// <exception cref="ClientException">There is no such topic, or its <c>cleanup.policy</c> is <c>compact</c> alone.</exception>
+        /// <exception cref="ClientException">
+        /// There is no such topic, or its <c>cleanup.policy</c> is <c>compact</c> alone.
+        /// </exception>
         public async Task EmptyTopicAsync(string topic, CancellationToken cancellation = default)
         {
             var described = await admin.DescribeTopicAsync(topic, cancellation: cancellation).ConfigureAwait(false);
-            var all = described.Partitions.ToDictionary(partition => new TopicPartition(topic, partition.Partition), _ => (long?)null);
+            var all = described.Partitions.ToDictionary(
+                partition => new TopicPartition(topic, partition.Partition), _ => (long?)null);
             (await admin.DeleteRecordsAsync(all, cancellation).ConfigureAwait(false)).ThrowIfFailed();
         }
     }

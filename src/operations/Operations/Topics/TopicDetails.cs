@@ -6,9 +6,12 @@ using Milena.Operations.Diagnostics;
 namespace Milena.Operations.Topics;
 
 /// <summary>One topic, with what each of its partitions holds.</summary>
-public sealed record TopicDetails(string Name, Guid Id, bool IsInternal, IReadOnlyList<PartitionDetails> Partitions, ClusterHealth Health)
+public sealed record TopicDetails(
+    string Name, Guid Id, bool IsInternal, IReadOnlyList<PartitionDetails> Partitions, ClusterHealth Health)
 {
-    /// <summary>The number of offsets between log start and log end. A compacted topic has fewer records than that.</summary>
+    /// <summary>
+    /// The number of offsets between log start and log end. A compacted topic has fewer records than that.
+    /// </summary>
     public long Records => Partitions.Sum(partition => partition.Records ?? 0);
 
     /// <summary>The size of one copy of each partition.</summary>
@@ -17,7 +20,8 @@ public sealed record TopicDetails(string Name, Guid Id, bool IsInternal, IReadOn
     public int Replicas => Partitions.Select(partition => partition.State.Replicas.Count).DefaultIfEmpty().Max();
 
     /// <exception cref="ClientException">There is no such topic, or the cluster does not respond.</exception>
-    public static async Task<TopicDetails> LoadAsync(AdminClient admin, string name, CancellationToken cancellation = default)
+    public static async Task<TopicDetails> LoadAsync(
+        AdminClient admin, string name, CancellationToken cancellation = default)
     {
         var topic = await admin.DescribeTopicAsync(name, cancellation: cancellation).ConfigureAwait(false);
         var facts = await new HealthReader(admin).ReadAsync([topic], cancellation).ConfigureAwait(false);

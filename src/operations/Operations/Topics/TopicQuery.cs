@@ -34,28 +34,35 @@ public sealed record TopicQuery(
     private static readonly char[] Separators = ['.', '-', '_'];
 
     /// <summary>Finds the topics, and requests settings only for those on this page.</summary>
-    public async Task<TopicPage> FindAsync(ClusterSnapshot cluster, AdminClient admin, CancellationToken cancellation = default)
+    public async Task<TopicPage> FindAsync(
+        ClusterSnapshot cluster, AdminClient admin, CancellationToken cancellation = default)
     {
         var candidates = cluster.Topics
-            .Where(topic => topic.Name.StartsWith(Prefix, StringComparison.Ordinal) && (!OnlyUnhealthy || !topic.Health.IsHealthy))
+            .Where(
+                topic => topic.Name.StartsWith(Prefix, StringComparison.Ordinal)
+                    && (!OnlyUnhealthy || !topic.Health.IsHealthy))
             .ToList();
         var matching = candidates;
         IReadOnlyDictionary<string, string>? notes = null;
         if (!string.IsNullOrEmpty(Search))
         {
             notes = await ReadNotesAsync(candidates).ConfigureAwait(false);
-            matching = candidates.FindAll(topic => MatchesSearch(topic.Name) || MatchesSearch(notes.GetValueOrDefault(topic.Name, "")));
+            matching = candidates.FindAll(
+                topic => MatchesSearch(topic.Name) || MatchesSearch(notes.GetValueOrDefault(topic.Name, "")));
         }
 
         var wanted = IncludeInternal ? matching : matching.FindAll(topic => !topic.IsInternal);
         var page = SortTopics(wanted).Skip(Skip).Take(Take).ToList();
         notes ??= await ReadNotesAsync(page).ConfigureAwait(false);
-        var settings = await admin.DescribeConfigsAsync(page.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation)
+        var settings = await admin.DescribeConfigsAsync(
+            page.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation)
             .ConfigureAwait(false);
         var rows = page.Select(topic =>
         {
             // A topic that was deleted since the survey has no settings.
-            var ownSettings = settings.Values.TryGetValue(ConfigResource.Topic(topic.Name), out var all) ? OwnOf(all) : [];
+            var ownSettings = settings.Values.TryGetValue(ConfigResource.Topic(topic.Name), out var all)
+                ? OwnOf(all)
+                : [];
             return new TopicRow(topic, ownSettings, notes.GetValueOrDefault(topic.Name, ""));
         });
         return new TopicPage(wanted.Count, matching.Count - wanted.Count, [.. rows])
@@ -72,7 +79,10 @@ public sealed record TopicQuery(
 
     /// <summary>The settings that were made for the topic itself, and so may differ from the defaults.</summary>
     public static IReadOnlyList<ConfigEntry> OwnOf(IReadOnlyDictionary<string, ConfigEntry> settings) =>
-        [.. settings.Values.Where(setting => setting.Source == ConfigSource.Topic).OrderBy(setting => setting.Name, StringComparer.Ordinal)];
+        [
+            .. settings.Values.Where(setting => setting.Source == ConfigSource.Topic)
+                .OrderBy(setting => setting.Name, StringComparer.Ordinal),
+        ];
 
     /// <summary>The most frequent beginnings of names, up to the first separator behind what all names share.</summary>
     private static List<KeyValuePair<string, int>> CountFrequentPrefixes(List<TopicState> topics)
@@ -102,7 +112,8 @@ public sealed record TopicQuery(
             _ => null,
         };
 
-        // The topics arrive ordered by name, and the stable sort keeps that order among equals. The default order has the worst first.
+        // The topics arrive ordered by name, and the stable sort keeps that order among equals. The default order has
+        // the worst first.
         return (sortKey, IsDescending) switch
         {
             (null, false) => topics.OrderBy(topic => (topic.Health.IsHealthy, topic.Health.Worst)),
@@ -125,7 +136,9 @@ public sealed record TopicPage(int Total, int HiddenInternal, IReadOnlyList<Topi
     /// <summary>The size of one copy of the topics on all pages.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>Beginnings that several names share, with the number of their topics; empty where all topics fit on a page.</summary>
+    /// <summary>
+    /// Beginnings that several names share, with the number of their topics; empty where all topics fit on a page.
+    /// </summary>
     public IReadOnlyList<KeyValuePair<string, int>> Prefixes { get; init; } = [];
 }
 

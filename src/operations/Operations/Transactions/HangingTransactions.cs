@@ -3,7 +3,10 @@ using Milena.Model;
 
 namespace Milena.Operations.Transactions;
 
-/// <summary>A transaction that is open in a partition but unknown to its coordinator. It never ends, and blocks read_committed consumers.</summary>
+/// <summary>
+/// A transaction that is open in a partition but unknown to its coordinator. It never ends, and blocks read_committed
+/// consumers.
+/// </summary>
 public sealed record HangingTransaction(TopicPartition Partition, ProducerState Producer);
 
 /// <summary>Finds hanging transactions.</summary>
@@ -12,7 +15,9 @@ public static class HangingTransactions
     extension(AdminClient admin)
     {
         /// <param name="before">Younger transactions are left out: their coordinator may be about to end them.</param>
-        /// <exception cref="ClientException">A broker does not list its transactions, so none can be judged to hang.</exception>
+        /// <exception cref="ClientException">
+        /// A broker does not list its transactions, so none can be judged to hang.
+        /// </exception>
         public async Task<IReadOnlyList<HangingTransaction>> FindHangingTransactionsAsync(
             IEnumerable<TopicPartition> partitions, DateTimeOffset before, CancellationToken cancellation = default)
         {
@@ -20,7 +25,8 @@ public static class HangingTransactions
             producers.ThrowIfFailed();
             var openTransactions = producers.Values
                 .SelectMany(pair =>
-                    pair.Value.Where(producer => producer.TransactionStart is not null && producer.LastTimestamp < before)
+                    pair.Value.Where(
+                        producer => producer.TransactionStart is not null && producer.LastTimestamp < before)
                         .Select(producer => new HangingTransaction(pair.Key, producer)))
                 .ToList();
             if (openTransactions.Count == 0)
@@ -36,7 +42,12 @@ public static class HangingTransactions
             var described = await admin.DescribeTransactionsAsync(transactionalIds, cancellation).ConfigureAwait(false);
             var knownToCoordinator = described.Values.Values.SelectMany(transaction =>
                 transaction.Partitions.Select(partition => (partition, transaction.ProducerId))).ToHashSet();
-            return [.. openTransactions.Where(transaction => !knownToCoordinator.Contains((transaction.Partition, transaction.Producer.ProducerId)))];
+            return
+            [
+                .. openTransactions.Where(
+                    transaction =>
+                        !knownToCoordinator.Contains((transaction.Partition, transaction.Producer.ProducerId))),
+            ];
         }
     }
 }

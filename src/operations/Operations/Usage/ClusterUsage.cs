@@ -17,8 +17,11 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
 
     public ResourceUsage? Current => ResourceUsage.Sum(Brokers.Values.Select(history => history?.Current));
 
-    /// <summary>Asks only brokers whose node report the client has received, because brokers record each denial.</summary>
-    public static async Task<ClusterUsage> ReadAsync(AdminClient admin, IEnumerable<BrokerFacts> brokers, CancellationToken cancellation)
+    /// <summary>
+    /// Asks only brokers whose node report the client has received, because brokers record each denial.
+    /// </summary>
+    public static async Task<ClusterUsage> ReadAsync(
+        AdminClient admin, IEnumerable<BrokerFacts> brokers, CancellationToken cancellation)
     {
         var at = DateTimeOffset.UtcNow;
         var histories = await Task.WhenAll(brokers.Select(ReadBrokerAsync)).ConfigureAwait(false);
@@ -46,19 +49,28 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
         return
         [
             .. Enumerable.Range(0, count).Reverse()
-                .Select(stepsAgo => ResourceUsage.Sum(Brokers.Values.Select(history => history?.Between(step * (stepsAgo + 1), step * stepsAgo))))
+                .Select(
+                    stepsAgo => ResourceUsage.Sum(
+                        Brokers.Values.Select(history => history?.Between(step * (stepsAgo + 1), step * stepsAgo))))
                 .OfType<ResourceUsage>(),
         ];
     }
 
-    /// <summary>The brokers that are missing from the first steps of a range, because they have started since.</summary>
+    /// <summary>
+    /// The brokers that are missing from the first steps of a range, because they have started since.
+    /// </summary>
     public IEnumerable<int> StartedWithin(TimeSpan range) =>
-        Brokers.Where(broker => broker.Value?.Uptime < range - (range / MaxSteps) - UsageHistory.Interval).Select(broker => broker.Key);
+        Brokers.Where(broker => broker.Value?.Uptime < range - (range / MaxSteps) - UsageHistory.Interval)
+            .Select(broker => broker.Key);
 
-    private static async Task<UsageHistory?> ReadHistoryAsync(AdminClient admin, int broker, CancellationToken cancellation)
+    private static async Task<UsageHistory?> ReadHistoryAsync(
+        AdminClient admin, int broker, CancellationToken cancellation)
     {
         var resource = ConfigResource.Broker(broker);
-        var results = await admin.DescribeConfigsAsync([resource], [NodeReports.Usage], cancellation: cancellation).ConfigureAwait(false);
-        return results.Values.TryGetValue(resource, out var settings) ? NodeReport.Read<UsageHistory>(settings, NodeReports.Usage) : null;
+        var results = await admin.DescribeConfigsAsync([resource], [NodeReports.Usage], cancellation: cancellation)
+            .ConfigureAwait(false);
+        return results.Values.TryGetValue(resource, out var settings)
+            ? NodeReport.Read<UsageHistory>(settings, NodeReports.Usage)
+            : null;
     }
 }

@@ -1,10 +1,17 @@
 namespace Milena.Operations.Usage;
 
-/// <summary>Client traffic, CPU and memory, on average over an interval. Nodes of different versions read it: rename no member.</summary>
+/// <summary>
+/// Client traffic, CPU and memory, on average over an interval. Nodes of different versions read it: rename no member.
+/// </summary>
 /// <param name="BusyCores">CPU seconds per second.</param>
 /// <param name="Cores">The cores that the process may use.</param>
 public sealed record ResourceUsage(
-    double RecordsInPerSecond, double BytesInPerSecond, double BytesOutPerSecond, double BusyCores, int Cores, double MemoryBytes)
+    double RecordsInPerSecond,
+    double BytesInPerSecond,
+    double BytesOutPerSecond,
+    double BusyCores,
+    int Cores,
+    double MemoryBytes)
 {
     /// <summary>From 0 to 1.</summary>
     public double CpuShare() => Math.Min(1, BusyCores / Cores);

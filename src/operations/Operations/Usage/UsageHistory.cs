@@ -5,11 +5,15 @@ namespace Milena.Operations.Usage;
 
 /// <summary>A broker's counters, and its resident memory, at one moment.</summary>
 /// <param name="UptimeMs">Not a time of day, so that clocks may differ and jump.</param>
-public sealed record UsageSample(long UptimeMs, long RecordsIn, long BytesIn, long BytesOut, long CpuMs, long MemoryBytes);
+public sealed record UsageSample(
+    long UptimeMs, long RecordsIn, long BytesIn, long BytesOut, long CpuMs, long MemoryBytes);
 
-/// <summary>A broker's usage since its start, in bounded memory. Nodes of different versions read it: rename no member.</summary>
+/// <summary>
+/// A broker's usage since its start, in bounded memory. Nodes of different versions read it: rename no member.
+/// </summary>
 /// <remarks>
-/// Samples are thinned so that their distance grows with their age. They hold counters, so thinning loses detail but no traffic.
+/// Samples are thinned so that their distance grows with their age. They hold counters, so thinning loses detail but no
+/// traffic.
 /// </remarks>
 /// <param name="Samples">The oldest first; at least one.</param>
 public sealed record UsageHistory(int Cores, ImmutableArray<UsageSample> Samples)
@@ -42,7 +46,8 @@ public sealed record UsageHistory(int Cores, ImmutableArray<UsageSample> Samples
         return this with { Samples = samples };
 
         double GapByAge(int index) =>
-            (double)(samples[index + 1].UptimeMs - samples[index - 1].UptimeMs) / (sample.UptimeMs - samples[index].UptimeMs);
+            (double)(samples[index + 1].UptimeMs - samples[index - 1].UptimeMs)
+            / (sample.UptimeMs - samples[index].UptimeMs);
     }
 
     /// <summary>The average between two ages, counted back from the last sample.</summary>
@@ -78,6 +83,7 @@ public sealed record UsageHistory(int Cores, ImmutableArray<UsageSample> Samples
 
         var before = Samples[next - 1];
         var after = Samples[next];
-        return value(before) + ((value(after) - value(before)) * (uptimeMs - before.UptimeMs) / (after.UptimeMs - before.UptimeMs));
+        return value(before)
+            + ((value(after) - value(before)) * (uptimeMs - before.UptimeMs) / (after.UptimeMs - before.UptimeMs));
     }
 }

@@ -14,8 +14,11 @@ using Milena.WebConsole.Hosting.Sso;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The cluster for the pages of one browser window, with the rights of the user that has logged in there.</summary>
-internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateProvider authentication, NavigationManager navigation)
+/// <summary>
+/// The cluster for the pages of one browser window, with the rights of the user that has logged in there.
+/// </summary>
+internal sealed class ClusterAccess(
+    ConsoleCluster cluster, AuthenticationStateProvider authentication, NavigationManager navigation)
     : IAsyncDisposable
 {
     private const string HostClaim = "host";
@@ -29,9 +32,12 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
 
     /// <summary>The cluster that the page's address names; null for the node's own.</summary>
     public OtherCluster? Other => Others.FirstOrDefault(
-        other => new Uri(navigation.BaseUri).AbsolutePath.Equals($"{other.PathBase}/", StringComparison.OrdinalIgnoreCase));
+        other =>
+            new Uri(navigation.BaseUri).AbsolutePath.Equals($"{other.PathBase}/", StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Whether pages can use the cluster: the node has started, and the user may enter the cluster in the address.</summary>
+    /// <summary>
+    /// Whether pages can use the cluster: the node has started, and the user may enter the cluster in the address.
+    /// </summary>
     public bool IsEntered => IsOpen && AccessibleSession is not null;
 
     /// <summary>The user that has logged in to the console itself; null where it asks for no login.</summary>
@@ -74,9 +80,11 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
         }
     }
 
-    private UserClusterSession Session => AccessibleSession ?? throw new InvalidOperationException("The user may not enter this cluster.");
+    private UserClusterSession Session =>
+        AccessibleSession ?? throw new InvalidOperationException("The user may not enter this cluster.");
 
-    // A cluster without logins cannot tell users apart. Open to all users of the console, it would give each of them all rights.
+    // A cluster without logins cannot tell users apart. Open to all users of the console, it would give each of them
+    // all rights.
     private UserClusterSession? AccessibleSession => Other switch
     {
         null => HomeSession,
@@ -127,7 +135,8 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
     public SqlClient? OpenSql() => Session.OpenSql();
 
     /// <inheritdoc cref="ClusterMonitor.GetHealthAsync"/>
-    public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) => Session.GetHealthAsync(timeout, cancellation);
+    public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        Session.GetHealthAsync(timeout, cancellation);
 
     /// <summary>Whether the user may do something. Markup asks with the component <c>Allowed</c>.</summary>
     public ValueTask<bool> MayAsync(Right right) => Clients.MayAsync(right, Closing);

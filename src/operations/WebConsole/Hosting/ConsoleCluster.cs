@@ -17,7 +17,10 @@ internal sealed class ConsoleCluster : IAsyncDisposable
         Closing = _closing.Token;
         Others = others;
         _withoutLogins = others.Where(other => !other.NeedsLogin)
-            .ToDictionary(other => other, other => new Lazy<UserClusterSession>(() => new UserClusterSession(other.Connect(null), ownsClient: true)));
+            .ToDictionary(
+                other => other,
+                other =>
+                    new Lazy<UserClusterSession>(() => new UserClusterSession(other.Connect(null), ownsClient: true)));
     }
 
     public IReadOnlyList<OtherCluster> Others { get; }
@@ -27,7 +30,9 @@ internal sealed class ConsoleCluster : IAsyncDisposable
     /// <summary>Completes when <see cref="IsOpen"/> becomes true.</summary>
     public Task Opened => _opened.Task;
 
-    /// <summary>Cancelled when the node stops. Open pages then make no more requests, and are not rendered again.</summary>
+    /// <summary>
+    /// Cancelled when the node stops. Open pages then make no more requests, and are not rendered again.
+    /// </summary>
     public CancellationToken Closing { get; }
 
     /// <summary>The view that all users share; null if each user has their own.</summary>
@@ -52,7 +57,8 @@ internal sealed class ConsoleCluster : IAsyncDisposable
 
     public void Open(Func<Requester, ClusterClients> connect)
     {
-        _users = new PerRequester<UserClusterSession>(user => new UserClusterSession(connect(user), ownsClient: true), TimeProvider.System);
+        _users = new PerRequester<UserClusterSession>(
+            user => new UserClusterSession(connect(user), ownsClient: true), TimeProvider.System);
         _opened.TrySetResult();
     }
 

@@ -37,7 +37,8 @@ internal static class ConsolePages
         EmbeddedFiles.Map(routes);
         Logout.Map(routes, logins?.Challenges ?? []);
         sso?.Map(routes);
-        // Opening a page needs only Describe. The cluster checks each change, because pages call it with their user's rights.
+        // Opening a page needs only Describe. The cluster checks each change, because pages call it with their user's
+        // rights.
         routes.MapRazorComponents<App>()
             .AddInteractiveServerRenderMode(options => options.ContentSecurityFrameAncestorsPolicy = "'none'")
             .WithMetadata(new ClusterRight(Operation.Describe));
@@ -61,7 +62,8 @@ internal static class ConsolePages
             options.DisconnectedCircuitMaxRetained = 20;
             options.DisconnectedCircuitRetentionPeriod = TimeSpan.FromMinutes(1);
         });
-        services.AddMudServices(options => options.SnackbarConfiguration.PositionClass = Defaults.Classes.Position.BottomRight);
+        services.AddMudServices(
+            options => options.SnackbarConfiguration.PositionClass = Defaults.Classes.Position.BottomRight);
         services.Configure<KeyManagementOptions>(options =>
         {
             options.XmlRepository = new MemoryKeys();
@@ -92,7 +94,10 @@ internal static class ConsolePages
         application.UseAntiforgery();
     }
 
-    /// <summary>Moves the cluster from the path to its base. <c>UsePathBase</c> would route at once, before the next cluster is tried.</summary>
+    /// <summary>
+    /// Moves the cluster from the path to its base. <c>UsePathBase</c> would route at once, before the next cluster is
+    /// tried.
+    /// </summary>
     private static Task SetClusterPathBaseAsync(ConsoleCluster cluster, HttpContext context, RequestDelegate next)
     {
         foreach (var other in cluster.Others)

@@ -7,15 +7,19 @@ using Milena.Operations.Sql;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>Refuses requests of pages to the schema registry, connectors and SQL, in the form in which these services refuse.</summary>
+/// <summary>
+/// Refuses requests of pages to the schema registry, connectors and SQL, in the form in which these services refuse.
+/// </summary>
 /// <param name="error">Says why.</param>
 /// <param name="statements">Matches the SQL statements that pass.</param>
-internal abstract partial class GuardHandler(HttpMessageHandler inner, string error, Regex statements) : DelegatingHandler(inner)
+internal abstract partial class GuardHandler(HttpMessageHandler inner, string error, Regex statements)
+    : DelegatingHandler(inner)
 {
     /// <summary>Decides about a request that has no SQL.</summary>
     protected abstract bool Passes(HttpMethod method, string path);
 
-    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    protected override async Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage request, CancellationToken cancellationToken)
     {
         if (await IsAllowedAsync(request, cancellationToken))
         {

@@ -6,7 +6,10 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>Makes a browser forget a password. HTTP has no request for that, so <c>console.js</c> replaces the login with an empty one.</summary>
+/// <summary>
+/// Makes a browser forget a password. HTTP has no request for that, so <c>console.js</c> replaces the login with an
+/// empty one.
+/// </summary>
 internal static class Logout
 {
     /// <summary>The user "-" with the password "-".</summary>
@@ -14,7 +17,9 @@ internal static class Logout
 
     private static readonly object HasEmptyLogin = new();
 
-    /// <param name="challenges">Those of the console's login. The browser replaces only a login of the same realm.</param>
+    /// <param name="challenges">
+    /// Those of the console's login. The browser replaces only a login of the same realm.
+    /// </param>
     public static void Map(IEndpointRouteBuilder routes, IReadOnlyList<string> challenges)
     {
         routes.MapPost("/logout", context =>
@@ -29,7 +34,9 @@ internal static class Logout
         }).WithMetadata(new OpenToEverybody());
 
         routes.MapGet(
-            "/logout", context => PlainPage.WriteAsync(context, StatusCodes.Status200OK, CommonTexts.LoggedOut, "", (CommonTexts.LogIn, "./")))
+            "/logout",
+            context => PlainPage.WriteAsync(
+                context, StatusCodes.Status200OK, CommonTexts.LoggedOut, "", (CommonTexts.LogIn, "./")))
             .WithMetadata(new OpenToEverybody());
     }
 

@@ -4,16 +4,19 @@ using Milena.WebConsole.Texts;
 namespace Milena.WebConsole.Hosting;
 
 /// <summary>
-/// Keeps records that cannot be masked from a user with masks: the rows of SQL, which can compute with any field or copy it to another topic, and
-/// the previews of connectors.
+/// Keeps records that cannot be masked from a user with masks: the rows of SQL, which can compute with any field or
+/// copy it to another topic, and the previews of connectors.
 /// </summary>
-internal sealed partial class MaskHandler(HttpMessageHandler inner) : GuardHandler(inner, MessageTexts.MaskedNoRows, WithoutRecords())
+internal sealed partial class MaskHandler(HttpMessageHandler inner)
+    : GuardHandler(inner, MessageTexts.MaskedNoRows, WithoutRecords())
 {
     protected override bool Passes(HttpMethod method, string path) => !Preview().IsMatch(path);
 
     [GeneratedRegex("/connector-plugins/.+/preview$")]
     private static partial Regex Preview();
 
-    [GeneratedRegex(@"^(SHOW|LIST|DESCRIBE|EXPLAIN|PAUSE|RESUME|TERMINATE|DROP)\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^(SHOW|LIST|DESCRIBE|EXPLAIN|PAUSE|RESUME|TERMINATE|DROP)\b",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex WithoutRecords();
 }

@@ -6,11 +6,13 @@ namespace Milena.WebConsole.Hosting;
 /// <summary>A page for a user without a login. It stands alone, because styles and scripts need one.</summary>
 internal static class PlainPage
 {
-    public static Task WriteAsync(HttpContext context, int status, string title, string text, params (string Label, string Url)[] links)
+    public static Task WriteAsync(
+        HttpContext context, int status, string title, string text, params (string Label, string Url)[] links)
     {
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/html; charset=utf-8";
-        var anchors = links.Select(link => $"<p><a href=\"{WebUtility.HtmlEncode(link.Url)}\">{WebUtility.HtmlEncode(link.Label)}</a></p>");
+        var anchors = links.Select(
+            link => $"<p><a href=\"{WebUtility.HtmlEncode(link.Url)}\">{WebUtility.HtmlEncode(link.Label)}</a></p>");
         return context.Response.WriteAsync($"""
             <!DOCTYPE html>
             <html lang="en"><meta name="viewport" content="width=device-width"><meta name="color-scheme" content="light dark">

@@ -5,7 +5,10 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The time zone in which a page shows times. Like the culture, it flows from the browser's request into all that the page runs.</summary>
+/// <summary>
+/// The time zone in which a page shows times. Like the culture, it flows from the browser's request into all that the
+/// page runs.
+/// </summary>
 internal static partial class ReaderZone
 {
     private const int MaxOffsetMinutes = 14 * 60;

@@ -2,10 +2,14 @@ using System.Collections.Concurrent;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The latest responses to queries that many pages make, so that a page can show something while its own query runs.</summary>
+/// <summary>
+/// The latest responses to queries that many pages make, so that a page can show something while its own query runs.
+/// </summary>
 internal sealed class RecentResults(TimeProvider time)
 {
-    /// <summary>Older responses are not used, because they would show an outdated cluster until the new response arrives.</summary>
+    /// <summary>
+    /// Older responses are not used, because they would show an outdated cluster until the new response arrives.
+    /// </summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, (long At, object Result)> _responses = new();
@@ -15,7 +19,9 @@ internal sealed class RecentResults(TimeProvider time)
 
     public bool TryFind<T>(string query, out T? result)
     {
-        var isFound = _responses.TryGetValue(query, out var cached) && time.GetElapsedTime(cached.At) < MaxAge && cached.Result is T;
+        var isFound = _responses.TryGetValue(query, out var cached)
+            && time.GetElapsedTime(cached.At) < MaxAge
+            && cached.Result is T;
         result = isFound ? (T)cached.Result : default;
         return isFound;
     }

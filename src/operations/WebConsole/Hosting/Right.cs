@@ -3,7 +3,9 @@ using Milena.Security;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>What a control needs: an operation on a resource, as the broker or the service behind the control checks it.</summary>
+/// <summary>
+/// What a control needs: an operation on a resource, as the broker or the service behind the control checks it.
+/// </summary>
 /// <param name="Name">Null for any resource of the type.</param>
 public sealed partial record Right(Operation Operation, ResourceType Type, string? Name)
 {
@@ -32,8 +34,12 @@ public sealed partial record Right(Operation Operation, ResourceType Type, strin
     /// <param name="id">Null for any group, <see cref="Every"/> for all.</param>
     public static Right Group(Operation operation, string? id = null) => new(operation, ResourceType.Group, id);
 
-    /// <summary>The registry checks rights on the subject's topic: Write registers, Delete deletes, and Alter changes settings.</summary>
-    /// <param name="subject">Null for any subject, <see cref="Every"/> for all. An empty name or a context stands for the cluster.</param>
+    /// <summary>
+    /// The registry checks rights on the subject's topic: Write registers, Delete deletes, and Alter changes settings.
+    /// </summary>
+    /// <param name="subject">
+    /// Null for any subject, <see cref="Every"/> for all. An empty name or a context stands for the cluster.
+    /// </param>
     public static Right Subject(Operation operation, string? subject = null)
     {
         if (subject is null)

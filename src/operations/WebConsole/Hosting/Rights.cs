@@ -4,10 +4,14 @@ using Milena.Security;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>Tells pages what their user may do. It decides only what is offered: brokers and services check each request themselves.</summary>
+/// <summary>
+/// Tells pages what their user may do. It decides only what is offered: brokers and services check each request
+/// themselves.
+/// </summary>
 internal static class Rights
 {
-    public static async ValueTask<bool> MayAsync(this ClusterClients clients, Right right, CancellationToken cancellation)
+    public static async ValueTask<bool> MayAsync(
+        this ClusterClients clients, Right right, CancellationToken cancellation)
     {
         if (clients.IsReadOnly && right.IsChange)
         {
@@ -29,7 +33,8 @@ internal static class Rights
             && await HasRightAsync(clients, Right.Cluster(Operation.Create), cancellation);
     }
 
-    private static async ValueTask<bool> HasRightAsync(ClusterClients clients, Right right, CancellationToken cancellation)
+    private static async ValueTask<bool> HasRightAsync(
+        ClusterClients clients, Right right, CancellationToken cancellation)
     {
         if (clients.Rules is { Authorizer: var authorizer, Requester: { } requester })
         {
@@ -49,15 +54,19 @@ internal static class Rights
             var operations = right switch
             {
                 { Name: null } => null,
-                { Type: ResourceType.Topic } => (await admin.DescribeTopicAsync(right.Name, true, cancellation)).AuthorizedOperations,
-                { Type: ResourceType.Group } => (await admin.DescribeGroupAsync(right.Name, true, cancellation)).AuthorizedOperations,
-                _ => (await admin.DescribeClusterAsync(includeAuthorizedOperations: true, cancellation: cancellation)).AuthorizedOperations,
+                { Type: ResourceType.Topic } =>
+                    (await admin.DescribeTopicAsync(right.Name, true, cancellation)).AuthorizedOperations,
+                { Type: ResourceType.Group } =>
+                    (await admin.DescribeGroupAsync(right.Name, true, cancellation)).AuthorizedOperations,
+                _ => (await admin.DescribeClusterAsync(includeAuthorizedOperations: true, cancellation: cancellation))
+                    .AuthorizedOperations,
             };
             return operations?.Contains((AclOperation)right.Operation) ?? true;
         }
         catch (ClientException e)
         {
-            return e.Code is not (ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed);
+            return e.Code is not (ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed
+                or ErrorCode.ClusterAuthorizationFailed);
         }
     }
 }

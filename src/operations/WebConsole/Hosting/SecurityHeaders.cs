@@ -3,7 +3,9 @@ using Microsoft.Net.Http.Headers;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>Keeps other web sites from framing the console, and the console's pages from running scripts found in records.</summary>
+/// <summary>
+/// Keeps other web sites from framing the console, and the console's pages from running scripts found in records.
+/// </summary>
 internal static class SecurityHeaders
 {
     private const string Policy =

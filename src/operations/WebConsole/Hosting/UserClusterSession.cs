@@ -17,7 +17,8 @@ internal sealed class UserClusterSession : IAsyncDisposable
     public UserClusterSession(ClusterClients clients, bool ownsClient)
     {
         var handler = clients.Handler
-            ?? HttpClientFactory.CreateHandler(HttpHandlerOptions.RuntimeDefaults with { DrainsAbandonedResponses = false });
+            ?? HttpClientFactory.CreateHandler(
+                HttpHandlerOptions.RuntimeDefaults with { DrainsAbandonedResponses = false });
         if (clients.IsReadOnly)
         {
             handler = new ReadOnlyHandler(handler);
@@ -31,8 +32,12 @@ internal sealed class UserClusterSession : IAsyncDisposable
         Clients = clients with { Handler = handler };
         History = new ClusterHistory(clients.Client.Admin);
         _ownsClient = ownsClient;
-        _http = new(() => HttpClientFactory.CreateClient(handler, new HttpClientOptions { Timeout = TimeSpan.FromMinutes(1) }));
-        var facts = new FactsReader(clients.Client, security: null, new WorkReader(() => clients.Connect, () => clients.Sql, () => Clients.Handler));
+        _http = new(
+            () => HttpClientFactory.CreateClient(handler, new HttpClientOptions { Timeout = TimeSpan.FromMinutes(1) }));
+        var facts = new FactsReader(
+            clients.Client,
+            security: null,
+            new WorkReader(() => clients.Connect, () => clients.Sql, () => Clients.Handler));
         _monitor = new ClusterMonitor(
             cancellation => facts.ReadAsync(machine: null, cancellation),
             new AlertTracker(TimeSpan.Zero, TimeProvider.System),
@@ -42,7 +47,9 @@ internal sealed class UserClusterSession : IAsyncDisposable
 
     public ClusterClients Clients { get; }
 
-    /// <summary>How fast all producers write to the topics that this user may see, now and over the last hour.</summary>
+    /// <summary>
+    /// How fast all producers write to the topics that this user may see, now and over the last hour.
+    /// </summary>
     public ClusterHistory History { get; }
 
     public RecentResults Recent { get; } = new(TimeProvider.System);

@@ -50,7 +50,8 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     }
 
     public async Task<bool> ExistsAsync() =>
-        (await sql.ListTablesAsync()).Any(table => table.Name.Equals(project.Table, StringComparison.OrdinalIgnoreCase));
+        (await sql.ListTablesAsync())
+            .Any(table => table.Name.Equals(project.Table, StringComparison.OrdinalIgnoreCase));
 
     /// <returns>What the server knows of a version; null if it never ran.</returns>
     public async Task<MigrationRun?> FindAsync(string version)
@@ -65,7 +66,8 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
             return null;
         }
 
-        return await sql.QueryAsync<MigrationRun>($"SELECT * FROM {_table} WHERE version_key = {version}").SingleOrDefaultAsync();
+        return await sql.QueryAsync<MigrationRun>($"SELECT * FROM {_table} WHERE version_key = {version}")
+            .SingleOrDefaultAsync();
     }
 
     /// <returns>The last successfully applied version; <see cref="None"/> if there is none.</returns>
@@ -80,8 +82,11 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
         return current.State == Migrated ? current.Version : current.Previous;
     }
 
-    /// <summary>Records the state of a migration, and waits until the table shows it, because the next run depends on it.</summary>
-    public async Task WriteAsync(Migration migration, string state, DateTimeOffset started, string previous, string? error = null)
+    /// <summary>
+    /// Records the state of a migration, and waits until the table shows it, because the next run depends on it.
+    /// </summary>
+    public async Task WriteAsync(
+        Migration migration, string state, DateTimeOffset started, string previous, string? error = null)
     {
         var now = DateTimeOffset.UtcNow;
         var version = migration.Version.ToString(CultureInfo.InvariantCulture);
@@ -124,4 +129,11 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
 
 /// <summary>A row of the table. Times are milliseconds since 1970, as text.</summary>
 internal sealed record MigrationRun(
-    string Version, string Name, string State, string Checksum, string StartedOn, string CompletedOn, string Previous, string ErrorReason);
+    string Version,
+    string Name,
+    string State,
+    string Checksum,
+    string StartedOn,
+    string CompletedOn,
+    string Previous,
+    string ErrorReason);

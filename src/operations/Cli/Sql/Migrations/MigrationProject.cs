@@ -5,7 +5,10 @@ using Milena.Settings;
 
 namespace Milena.Cli.Sql.Migrations;
 
-/// <summary>A folder with migrations, as ksqlDB's own tool makes it: a file with settings, and a folder with a file for each version.</summary>
+/// <summary>
+/// A folder with migrations, as ksqlDB's own tool makes it: a file with settings, and a folder with a file for each
+/// version.
+/// </summary>
 internal sealed partial class MigrationProject
 {
     public const string ConfigFile = "ksql-migrations.properties";
@@ -26,12 +29,22 @@ internal sealed partial class MigrationProject
 
     private static readonly KnownKeys Known = new(
     [
-        "ksql.server.url", "ksql.auth.basic.username", "ksql.auth.basic.password", .. ClientKeys.Security, .. ClientKeys.Registry,
-        "ksql.migrations.dir.override", "ksql.migrations.stream.name", "ksql.migrations.stream.topic.name", "ksql.migrations.table.name",
-        "ksql.migrations.table.topic.name", "ksql.migrations.topic.replicas",
+        "ksql.server.url",
+        "ksql.auth.basic.username",
+        "ksql.auth.basic.password",
+        .. ClientKeys.Security,
+        .. ClientKeys.Registry,
+        "ksql.migrations.dir.override",
+        "ksql.migrations.stream.name",
+        "ksql.migrations.stream.topic.name",
+        "ksql.migrations.table.name",
+        "ksql.migrations.table.topic.name",
+        "ksql.migrations.topic.replicas",
     ]);
 
-    public string Server => FindSetting("ksql.server.url") ?? throw new CommandException("The file with the settings has no ksql.server.url");
+    public string Server =>
+        FindSetting("ksql.server.url")
+        ?? throw new CommandException("The file with the settings has no ksql.server.url");
 
     /// <summary>The TLS settings, under the same names as in Kafka's clients.</summary>
     /// <exception cref="CommandException">A setting is not understood.</exception>
@@ -41,7 +54,9 @@ internal sealed partial class MigrationProject
 
     public string Table => FindSetting("ksql.migrations.table.name") ?? "MIGRATION_SCHEMA_VERSIONS";
 
-    /// <summary>Null for the default, which is formed from the server's service id and the name of the stream or table.</summary>
+    /// <summary>
+    /// Null for the default, which is formed from the server's service id and the name of the stream or table.
+    /// </summary>
     public string? StreamTopic => FindSetting("ksql.migrations.stream.topic.name");
 
     /// <inheritdoc cref="StreamTopic"/>
@@ -147,13 +162,18 @@ internal sealed partial class MigrationProject
         }
 
         var address =
-            new UriBuilder(Server) { UserName = Uri.EscapeDataString(user), Password = Uri.EscapeDataString(FindSetting("ksql.auth.basic.password") ?? "") };
+            new UriBuilder(Server)
+            {
+                UserName = Uri.EscapeDataString(user),
+                Password = Uri.EscapeDataString(FindSetting("ksql.auth.basic.password") ?? ""),
+            };
         return address.Uri.AbsoluteUri;
     }
 
     private int GetLastVersion() => ReadMigrations().LastOrDefault()?.Version ?? 0;
 
-    private string? FindSetting(string setting) => _settings.GetValueOrDefault(setting) is { Length: > 0 } value ? value : null;
+    private string? FindSetting(string setting) =>
+        _settings.GetValueOrDefault(setting) is { Length: > 0 } value ? value : null;
 
     private static T TranslateFileErrors<T>(Func<T> work)
     {
@@ -161,7 +181,8 @@ internal sealed partial class MigrationProject
         {
             return work();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
         {
             throw new CommandException(e.Message);
         }
@@ -177,7 +198,9 @@ internal sealed partial class MigrationProject
 /// <summary>A file that takes the server from one version to the next.</summary>
 internal sealed record Migration(int Version, string Name, string File)
 {
-    /// <summary>Detects whether a file was changed after it ran. Uses MD5 to stay compatible with ksqlDB's tool.</summary>
+    /// <summary>
+    /// Detects whether a file was changed after it ran. Uses MD5 to stay compatible with ksqlDB's tool.
+    /// </summary>
 #pragma warning disable CA5351 // Nothing is kept secret with it.
     public string Checksum() => Convert.ToHexStringLower(MD5.HashData(System.IO.File.ReadAllBytes(File)));
 #pragma warning restore CA5351

@@ -31,11 +31,14 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         {
             var run = await _history.FindAsync(version)
                 ?? throw new ShellException($"The server has version {version}, but does not know how it came to it.");
-            var file = migrations.FirstOrDefault(migration => migration.Version.ToString(CultureInfo.InvariantCulture) == version)
-                ?? throw new ShellException($"The server has version {version}, and {project.Folder} has no file for it.");
+            var file = migrations.FirstOrDefault(
+                migration => migration.Version.ToString(CultureInfo.InvariantCulture) == version)
+                ?? throw new ShellException(
+                    $"The server has version {version}, and {project.Folder} has no file for it.");
             if (run.Checksum != file.Checksum())
             {
-                throw new ShellException($"{file.File} was changed after it ran. Put the change into a version of its own.");
+                throw new ShellException(
+                    $"{file.File} was changed after it ran. Put the change into a version of its own.");
             }
 
             version = run.Previous;
@@ -70,7 +73,8 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
 
     /// <param name="choose">Selects from the versions that are not applied yet.</param>
     /// <param name="variables">Each as <c>NAME=VALUE</c>.</param>
-    public async Task ApplyAsync(Func<IEnumerable<Migration>, IEnumerable<Migration>> choose, IReadOnlyList<string> variables, bool isDryRun)
+    public async Task ApplyAsync(
+        Func<IEnumerable<Migration>, IEnumerable<Migration>> choose, IReadOnlyList<string> variables, bool isDryRun)
     {
         var isNew = !await _history.ExistsAsync();
         if (isNew && !isDryRun)
@@ -86,7 +90,8 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         }
 
         var latest = previous == MigrationHistory.None ? 0 : int.Parse(previous, CultureInfo.InvariantCulture);
-        var migrationsToApply = choose(project.ReadMigrations(screen.WriteError).Where(migration => migration.Version > latest)).ToArray();
+        var migrationsToApply = choose(
+            project.ReadMigrations(screen.WriteError).Where(migration => migration.Version > latest)).ToArray();
         if (migrationsToApply.Length == 0)
         {
             screen.WriteLine("There is nothing to do.");

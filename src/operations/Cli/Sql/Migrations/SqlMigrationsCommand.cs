@@ -3,12 +3,15 @@ using Milena.Client.Sql;
 
 namespace Milena.Cli.Sql.Migrations;
 
-/// <summary>Takes a server's streams and tables from version to version, with the projects of ksqlDB's own tool.</summary>
+/// <summary>
+/// Takes a server's streams and tables from version to version, with the projects of ksqlDB's own tool.
+/// </summary>
 public sealed class SqlMigrationsCommand : ICommand
 {
     private static readonly string[] Flags = ["--all", "-a", "--next", "-n", "--dry-run"];
 
-    private static readonly string[] Subcommands = ["new-project", "create", "initialize-metadata", "apply", "info", "validate", "destroy-metadata"];
+    private static readonly string[] Subcommands =
+        ["new-project", "create", "initialize-metadata", "apply", "info", "validate", "destroy-metadata"];
 
     public string Name => "sql migrations";
 
@@ -34,11 +37,13 @@ public sealed class SqlMigrationsCommand : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, ["--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d"], Flags);
+        var options = new Arguments(
+            arguments, ["--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d"], Flags);
         var flags = arguments.Where(Flags.Contains).ToArray();
         if (options.Words is [var word, ..] && !Subcommands.Contains(word))
         {
-            throw new CommandException($"'{Name} {word}' is no command.{Hints.For(word, Subcommands)} Try --help behind the command");
+            throw new CommandException(
+                $"'{Name} {word}' is no command.{Hints.For(word, Subcommands)} Try --help behind the command");
         }
 
         using var screen = new Screen(terminal, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
@@ -49,10 +54,13 @@ public sealed class SqlMigrationsCommand : ICommand
             return ExitCodes.Success;
         }
 
-        var project = MigrationProject.Open(options.Find("-c") ?? options.Find("--config-file") ?? MigrationProject.ConfigFile, terminal.Errors.WriteLine);
+        var project = MigrationProject.Open(
+            options.Find("-c") ?? options.Find("--config-file") ?? MigrationProject.ConfigFile,
+            terminal.Errors.WriteLine);
         if (options.Words is ["create", var description])
         {
-            screen.WriteLine($"Created {project.AddMigration(description, ReadVersionOption(options, "-v", "--version"))}");
+            screen.WriteLine(
+                $"Created {project.AddMigration(description, ReadVersionOption(options, "-v", "--version"))}");
             return ExitCodes.Success;
         }
 
@@ -62,7 +70,10 @@ public sealed class SqlMigrationsCommand : ICommand
         Func<Task> run = options.Words switch
         {
             ["initialize-metadata"] => migrator.InitializeAsync,
-            ["apply"] => () => migrator.ApplyAsync(CreateMigrationSelector(options, flags), [.. options.All("-d").Concat(options.All("--define"))], flags.Contains("--dry-run")),
+            ["apply"] => () => migrator.ApplyAsync(
+                CreateMigrationSelector(options, flags),
+                [.. options.All("-d").Concat(options.All("--define"))],
+                flags.Contains("--dry-run")),
             ["info"] => migrator.ShowAsync,
             ["validate"] => migrator.ValidateAsync,
             ["destroy-metadata"] => migrator.DestroyAsync,
@@ -84,7 +95,8 @@ public sealed class SqlMigrationsCommand : ICommand
     }
 
     /// <summary>Selects which of the pending versions to run.</summary>
-    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> CreateMigrationSelector(Arguments options, string[] flags)
+    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> CreateMigrationSelector(
+        Arguments options, string[] flags)
     {
         var lastVersion = ReadVersionOption(options, "-u", "--until");
         var onlyVersion = ReadVersionOption(options, "-v", "--version");

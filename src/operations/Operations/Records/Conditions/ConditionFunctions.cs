@@ -31,14 +31,16 @@ internal static class ConditionFunctions
         var found = All.FirstOrDefault(entry => entry.Names.Contains(name, StringComparer.OrdinalIgnoreCase));
         if (found.Function is null)
         {
-            throw new FormatException($"Conditions have no function {name}. They have {string.Join(", ", All.Select(entry => entry.Names[0]))}.");
+            throw new FormatException(
+                $"Conditions have no function {name}. They have {string.Join(", ", All.Select(entry => entry.Names[0]))}.");
         }
 
         if (arguments.Count < found.Fewest || arguments.Count > found.Max)
         {
             var arity = DescribeArity(found.Fewest, found.Max);
             var plural = found.Max == 1 ? "" : "s";
-            throw new FormatException($"{name.ToUpperInvariant()} has {arity} argument{plural}, and not {arguments.Count}.");
+            throw new FormatException(
+                $"{name.ToUpperInvariant()} has {arity} argument{plural}, and not {arguments.Count}.");
         }
 
         return new Call(found.Function, arguments);
@@ -73,7 +75,8 @@ internal static class ConditionFunctions
     private static ConditionValue? MapText(IReadOnlyList<ConditionValue?> values, Func<string, string> change) =>
         values[0] is { } value ? ConditionValue.Of(change(value.Text)) : null;
 
-    private static ConditionValue? MapNumber(IReadOnlyList<ConditionValue?> values, Func<ExactNumber, ExactNumber> change) =>
+    private static ConditionValue? MapNumber(
+        IReadOnlyList<ConditionValue?> values, Func<ExactNumber, ExactNumber> change) =>
         values[0]?.AsNumber() is { } number ? ConditionValue.Of(change(number)) : null;
 
     /// <summary>Counts from 1, and from the end where the number is negative.</summary>

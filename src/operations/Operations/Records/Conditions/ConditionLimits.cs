@@ -4,7 +4,10 @@ using Milena.Client;
 
 namespace Milena.Operations.Records.Conditions;
 
-/// <summary>What the parts of a condition that are joined by AND say about where its records lie, so that a search can read less.</summary>
+/// <summary>
+/// What the parts of a condition that are joined by AND say about where its records lie, so that a search can read
+/// less.
+/// </summary>
 /// <remarks>The limits may be wider than the condition, because each record that is read is still checked.</remarks>
 internal sealed class ConditionLimits
 {
@@ -32,7 +35,8 @@ internal sealed class ConditionLimits
                     pending.Push(both.Left);
                     pending.Push(both.Right);
                     break;
-                case Comparison { Left: FieldPath field } comparison when EvaluateConstant(comparison.Right) is { } value:
+                case Comparison { Left: FieldPath field } comparison when EvaluateConstant(comparison.Right)
+                    is { } value:
                     AddLimit(part, field, comparison.Operator, [value]);
                     break;
                 case In { Value: FieldPath field, IsWanted: true } list when list.Others.All(other => other is Literal):
@@ -46,10 +50,12 @@ internal sealed class ConditionLimits
     public (long From, long To) Offsets => _offsets;
 
     /// <summary>No record is older; null for any time.</summary>
-    public DateTimeOffset? Since => _times.From > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(_times.From, MaxTimestampMs)) : null;
+    public DateTimeOffset? Since =>
+        _times.From > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(_times.From, MaxTimestampMs)) : null;
 
     /// <summary>All records are older; null for any time.</summary>
-    public DateTimeOffset? Before => _times.To <= MaxTimestampMs ? DateTimeOffset.FromUnixTimeMilliseconds(_times.To) : null;
+    public DateTimeOffset? Before =>
+        _times.To <= MaxTimestampMs ? DateTimeOffset.FromUnixTimeMilliseconds(_times.To) : null;
 
     public bool Allows(int partition)
     {
@@ -57,11 +63,18 @@ internal sealed class ConditionLimits
         return _partitionConditions.TrueForAll(part => part.Holds(values));
     }
 
-    /// <summary>Whether a common producer would write the wanted keys to this partition today. True if the condition names no keys.</summary>
+    /// <summary>
+    /// Whether a common producer would write the wanted keys to this partition today. True if the condition names no
+    /// keys.
+    /// </summary>
     public bool IsLikely(int partition, int partitions) =>
-        _keys?.Exists(key => CommonPartitioners.Any(choose => choose("", key, hasKey: true, partitions) == partition)) ?? true;
+        _keys?.Exists(key => CommonPartitioners.Any(choose => choose("", key, hasKey: true, partitions) == partition))
+        ?? true;
 
-    /// <summary>A literal, or a time such as <c>now() - 60000</c>. That one only grows during a search, so it stays a valid lower limit.</summary>
+    /// <summary>
+    /// A literal, or a time such as <c>now() - 60000</c>. That one only grows during a search, so it stays a valid
+    /// lower limit.
+    /// </summary>
     private static ConditionValue? EvaluateConstant(Expression expression)
     {
         using var values = new RecordValues(BlankRecord);
@@ -103,7 +116,8 @@ internal sealed class ConditionLimits
             case "offset" or "rowoffset" when values[0].AsNumber() is { } offset:
                 NarrowRange(ref _offsets, comparison, offset);
                 break;
-            case "timestamp" or "rowtime" when (values[0].IsNumber || values[0].Time is not null) && values[0].AsNumber() is { } time:
+            case "timestamp" or "rowtime" when (values[0].IsNumber || values[0].Time is not null)
+                && values[0].AsNumber() is { } time:
                 NarrowRange(ref _times, comparison, time);
                 break;
         }

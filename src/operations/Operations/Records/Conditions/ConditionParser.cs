@@ -32,7 +32,9 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return RequireCondition(condition);
     }
 
-    /// <summary>Skips a leading WHERE, which is often copied with a condition, unless the word is the name of a field.</summary>
+    /// <summary>
+    /// Skips a leading WHERE, which is often copied with a condition, unless the word is the name of a field.
+    /// </summary>
     private void SkipWhere()
     {
         if (!TryReadKeyword("where"))
@@ -70,7 +72,8 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return left;
     }
 
-    private Expression ReadNot() => TryReadKeyword("not") ? ReadNested(() => new Not(RequireCondition(ReadNot()))) : ReadComparison();
+    private Expression ReadNot() =>
+        TryReadKeyword("not") ? ReadNested(() => new Not(RequireCondition(ReadNot()))) : ReadComparison();
 
     private Expression ReadComparison()
     {
@@ -135,7 +138,9 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return left;
     }
 
-    /// <param name="isRight">Whether this is the right side of a comparison. There, double quotes enclose a string; elsewhere, a name.</param>
+    /// <param name="isRight">
+    /// Whether this is the right side of a comparison. There, double quotes enclose a string; elsewhere, a name.
+    /// </param>
     private Expression ReadSum(bool isRight)
     {
         var left = ReadProduct(isRight);
@@ -273,7 +278,9 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     private int ReadArrayIndex()
     {
         var end = All.IndexOf(']', At);
-        if (end <= 0 || !int.TryParse(All.AsSpan(At + 1, end - At - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
+        if (end <= 0
+            || !int.TryParse(
+                All.AsSpan(At + 1, end - At - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
         {
             throw CreateSyntaxError("the index of an item, such as [0]");
         }
@@ -340,7 +347,10 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return expression;
     }
 
-    /// <summary>Rejects a field name alone as a condition. The user most likely meant a string, and the search would find nothing.</summary>
+    /// <summary>
+    /// Rejects a field name alone as a condition. The user most likely meant a string, and the search would find
+    /// nothing.
+    /// </summary>
     private Expression RequireCondition(Expression expression)
     {
         if (expression is not (Test or Call))

@@ -35,7 +35,8 @@ internal abstract class ConditionReader(string text)
             }
         }
 
-        throw new FormatException($"The text that begins at character {start + 1} of the condition has no closing {quote}.");
+        throw new FormatException(
+            $"The text that begins at character {start + 1} of the condition has no closing {quote}.");
     }
 
     /// <summary>The next character that is no space; 0 at the end.</summary>
@@ -85,6 +86,7 @@ internal abstract class ConditionReader(string text)
         }
 
         var excerpt = Texts.Cut(All[start..], Math.Min(MaxExcerptLength, All.Length - start));
-        return new FormatException($"At character {start + 1} of the condition, '{excerpt}' stands where {what} is expected.");
+        return new FormatException(
+            $"At character {start + 1} of the condition, '{excerpt}' stands where {what} is expected.");
     }
 }

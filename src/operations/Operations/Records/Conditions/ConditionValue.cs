@@ -18,14 +18,16 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
 
     public static ConditionValue Of(ExactNumber number) => new(number.ToString(), IsNumber: true);
 
-    public static ConditionValue Of(DateTimeOffset time) => new(time.ToString("O", CultureInfo.InvariantCulture), Time: time);
+    public static ConditionValue Of(DateTimeOffset time) =>
+        new(time.ToString("O", CultureInfo.InvariantCulture), Time: time);
 
     /// <returns>The sign of the order; null where the two cannot be compared.</returns>
     public int? CompareTo(ConditionValue other)
     {
         if (IsNumber || other.IsNumber)
         {
-            // Compare numerically even if the record has the number as a string, as keys and Protobuf's 64-bit numbers often are.
+            // Compare numerically even if the record has the number as a string, as keys and Protobuf's 64-bit numbers
+            // often are.
             if (CompareNumbers(other) is { } order)
             {
                 return order;
@@ -43,8 +45,11 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
         return string.CompareOrdinal(Text, other.Text);
     }
 
-    /// <returns>For a timestamp, milliseconds since 1970, as fields often store it. Null if the value is not a number.</returns>
-    public ExactNumber? AsNumber() => Time is { } time ? new ExactNumber(time.ToUnixTimeMilliseconds()) : ExactNumber.Parse(Text);
+    /// <returns>
+    /// For a timestamp, milliseconds since 1970, as fields often store it. Null if the value is not a number.
+    /// </returns>
+    public ExactNumber? AsNumber() =>
+        Time is { } time ? new ExactNumber(time.ToUnixTimeMilliseconds()) : ExactNumber.Parse(Text);
 
     public DateTimeOffset? AsTime() => Time ?? ReadTime(Text);
 
@@ -52,7 +57,9 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
     public static DateTimeOffset? ReadTime(string text)
     {
         var mayBeIsoDate = text.Length >= 10 && text[4] == '-';
-        if (mayBeIsoDate && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+        if (mayBeIsoDate
+            && DateTimeOffset.TryParse(
+                text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
         {
             return time;
         }

@@ -40,9 +40,11 @@ internal sealed record Arithmetic(string Operator, Expression Left, Expression R
     }
 }
 
-internal sealed record Call(Func<IReadOnlyList<ConditionValue?>, ConditionValue?> Function, IReadOnlyList<Expression> Arguments) : Expression
+internal sealed record Call(
+    Func<IReadOnlyList<ConditionValue?>, ConditionValue?> Function, IReadOnlyList<Expression> Arguments) : Expression
 {
-    public override ConditionValue? Of(RecordValues record) => Function([.. Arguments.Select(argument => argument.Of(record))]);
+    public override ConditionValue? Of(RecordValues record) =>
+        Function([.. Arguments.Select(argument => argument.Of(record))]);
 }
 
 internal sealed record And(Expression Left, Expression Right) : Test
@@ -69,7 +71,9 @@ internal sealed record Comparison(Expression Left, string Operator, Expression R
 {
     protected override bool IsTrue(RecordValues record)
     {
-        if (Left.Of(record) is not { } left || Right.Of(record) is not { } right || left.CompareTo(right) is not { } sign)
+        if (Left.Of(record) is not { } left
+            || Right.Of(record) is not { } right
+            || left.CompareTo(right) is not { } sign)
         {
             return false;
         }
@@ -104,16 +108,22 @@ internal sealed record In(Expression Value, IReadOnlyList<Expression> Others, bo
 internal sealed record Contains(Expression Text, Expression Part, bool IsWanted) : Test
 {
     protected override bool IsTrue(RecordValues record) =>
-        Text.Of(record) is { } text && Part.Of(record) is { } part && text.Text.Contains(part.Text, StringComparison.OrdinalIgnoreCase) == IsWanted;
+        Text.Of(record) is { } text
+        && Part.Of(record) is { } part
+        && text.Text.Contains(part.Text, StringComparison.OrdinalIgnoreCase) == IsWanted;
 }
 
 /// <summary>As in SQL: <c>%</c> stands for any text, <c>_</c> for one character, and case counts.</summary>
 internal sealed record Like(Expression Text, Expression Pattern, bool IsWanted) : Test
 {
     protected override bool IsTrue(RecordValues record) =>
-        Text.Of(record) is { } text && Pattern.Of(record) is { } pattern && Matches(text.Text, pattern.Text) == IsWanted;
+        Text.Of(record) is { } text
+        && Pattern.Of(record) is { } pattern
+        && Matches(text.Text, pattern.Text) == IsWanted;
 
-    /// <summary>Backtracks only to the last <c>%</c>, so that the time never exceeds the product of both lengths.</summary>
+    /// <summary>
+    /// Backtracks only to the last <c>%</c>, so that the time never exceeds the product of both lengths.
+    /// </summary>
     private static bool Matches(string text, string pattern)
     {
         var textIndex = 0;
@@ -128,7 +138,8 @@ internal sealed record Like(Expression Text, Expression Pattern, bool IsWanted) 
                 patternIndex++;
                 retryIndex = textIndex;
             }
-            else if (patternIndex < pattern.Length && (pattern[patternIndex] == '_' || pattern[patternIndex] == text[textIndex]))
+            else if (patternIndex < pattern.Length
+                && (pattern[patternIndex] == '_' || pattern[patternIndex] == text[textIndex]))
             {
                 textIndex++;
                 patternIndex++;

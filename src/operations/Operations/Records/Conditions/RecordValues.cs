@@ -19,7 +19,9 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         "key" or "rowkey" => Find(record.Key, path, 1),
         "value" => Find(record.Value, path, 1),
         "headers" when path.Count == 2 =>
-            record.Headers.LastOrDefault(header => header.Name == path[1].Name)?.Value is { } text ? ConditionValue.Of(text) : null,
+            record.Headers.LastOrDefault(header => header.Name == path[1].Name)?.Value is { } text
+                ? ConditionValue.Of(text)
+                : null,
         "partition" or "rowpartition" when path.Count == 1 => ConditionValue.Of(record.Partition),
         "offset" or "rowoffset" when path.Count == 1 => ConditionValue.Of(record.Offset),
         "timestamp" or "rowtime" when path.Count == 1 => ConditionValue.Of(record.Time),
@@ -62,7 +64,9 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         for (; at < path.Count; at++)
         {
             var step = path[at];
-            if (step.Name is { } name && json.ValueKind == JsonValueKind.Object && TryFindProperty(json, name, out var member))
+            if (step.Name is { } name
+                && json.ValueKind == JsonValueKind.Object
+                && TryFindProperty(json, name, out var member))
             {
                 json = member;
             }

@@ -45,14 +45,17 @@ internal static class AvroFields
 
     private static Func<string, string>? ChooseConverter(AvroType type) => type.Kind switch
     {
-        AvroKind.Int or AvroKind.Long when type.LogicalType is not null => text => ConvertTimeToNumber(text.Trim(), type),
+        AvroKind.Int or AvroKind.Long when type.LogicalType is not null =>
+            text => ConvertTimeToNumber(text.Trim(), type),
         AvroKind.Bytes or AvroKind.Fixed when type.LogicalType == "decimal" =>
             text => ToJsonString(AvroLogicalText.ParseDecimal(type, text.Trim())),
         AvroKind.Bytes or AvroKind.Fixed => text => ToJsonString(Encoding.UTF8.GetBytes(text)),
         _ => null,
     };
 
-    /// <summary>Converts a date or time to Avro's number for the logical type. A plain number stays unchanged.</summary>
+    /// <summary>
+    /// Converts a date or time to Avro's number for the logical type. A plain number stays unchanged.
+    /// </summary>
     private static string ConvertTimeToNumber(string text, AvroType type)
     {
         if (text.Length == 0)
@@ -68,5 +71,6 @@ internal static class AvroFields
         return number.ToString(CultureInfo.InvariantCulture);
     }
 
-    private static string ToJsonString(byte[] bytes) => $"\"{JsonEncodedText.Encode(Encoding.Latin1.GetString(bytes))}\"";
+    private static string ToJsonString(byte[] bytes) =>
+        $"\"{JsonEncodedText.Encode(Encoding.Latin1.GetString(bytes))}\"";
 }

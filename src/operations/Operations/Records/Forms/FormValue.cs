@@ -6,7 +6,9 @@ namespace Milena.Operations.Records.Forms;
 /// <summary>The user's input for a form field, before it is converted to JSON.</summary>
 public sealed class FormValue
 {
-    /// <summary>Limits the values created at once. Further objects of a large or recursive schema start closed.</summary>
+    /// <summary>
+    /// Limits the values created at once. Further objects of a large or recursive schema start closed.
+    /// </summary>
     private const int MaxOpened = 1000;
 
     private const int MaxDepth = 30;
@@ -202,11 +204,13 @@ public sealed class FormValue
                 case var _ when Field.Convert is { } convert:
                     json.WriteRawValue(convert(Text));
                     break;
-                case FieldKind.WholeNumber when Int128.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number):
+                case FieldKind.WholeNumber when Int128.TryParse(
+                    text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number):
                     json.WriteRawValue(number.ToString(CultureInfo.InvariantCulture));
                     break;
                 case FieldKind.DecimalNumber
-                    when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number):
+                    when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+                        && double.IsFinite(number):
                     json.WriteRawValue(FormatDecimal(text, number));
                     break;
                 case FieldKind.WholeNumber or FieldKind.DecimalNumber when text.Length == 0:
@@ -291,7 +295,8 @@ public sealed class FormValue
 
                 break;
             case FieldKind.Union:
-                // An Avro default belongs to the first branch, except that newer schemas may give null for another branch.
+                // An Avro default belongs to the first branch, except that newer schemas may give null for another
+                // branch.
                 Branch = json.ValueKind == JsonValueKind.Null ? NullBranch : 0;
                 Chosen.FillFromDefault(json);
                 break;

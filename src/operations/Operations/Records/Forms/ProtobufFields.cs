@@ -7,32 +7,50 @@ internal static class ProtobufFields
 {
     public static SchemaField Of(ProtoShape message) => CreateMessageField("", message, isOptional: false, null);
 
-    private static SchemaField CreateMessageField(string name, ProtoShape message, bool isOptional, string? description) => message.Form switch
-    {
-        ProtoForm.Fields =>
-            new SchemaField(name, FieldKind.Object, message.Name, () => [.. message.Fields.Select(Of)])
+    private static SchemaField CreateMessageField(
+        string name, ProtoShape message, bool isOptional, string? description) => message.Form switch
+        {
+            ProtoForm.Fields =>
+                new SchemaField(name, FieldKind.Object, message.Name, () => [.. message.Fields.Select(Of)])
+                {
+                    IsOptional = isOptional,
+                    Description = description
+                },
+            ProtoForm.Timestamp =>
+                new SchemaField(name, FieldKind.Text, "timestamp, such as 2026-01-31T18:30:00Z")
+                {
+                    IsOptional = isOptional,
+                    Description = description,
+                },
+            ProtoForm.Duration => new SchemaField(name, FieldKind.Text, "duration, such as 1.5s")
             {
                 IsOptional = isOptional,
-                Description = description
+                Description = description,
             },
-        ProtoForm.Timestamp =>
-            new SchemaField(name, FieldKind.Text, "timestamp, such as 2026-01-31T18:30:00Z") { IsOptional = isOptional, Description = description },
-        ProtoForm.Duration => new SchemaField(name, FieldKind.Text, "duration, such as 1.5s") { IsOptional = isOptional, Description = description },
-        ProtoForm.FieldMask => new SchemaField(name, FieldKind.Text, message.Name) { IsOptional = isOptional, Description = description },
-        _ => new SchemaField(name, FieldKind.Json, message.Name) { IsOptional = isOptional, Description = description },
-    };
+            ProtoForm.FieldMask =>
+                new SchemaField(name, FieldKind.Text, message.Name) { IsOptional = isOptional, Description = description },
+            _ => new SchemaField(name, FieldKind.Json, message.Name) { IsOptional = isOptional, Description = description },
+        };
 
     private static SchemaField Of(ProtoFieldShape field)
     {
         // A map's entry is a message of a key and a value.
         if (field.IsMap && field.Message?.Find(2) is { } value)
         {
-            return new SchemaField(field.Name, FieldKind.Map, "map", () => [CreateSingularField("", value, isOptional: false)]) { IsOptional = true };
+            return new SchemaField(
+                field.Name, FieldKind.Map, "map", () => [CreateSingularField("", value, isOptional: false)])
+            {
+                IsOptional = true,
+            };
         }
 
         if (field.IsRepeated)
         {
-            return new SchemaField(field.Name, FieldKind.List, "repeated", () => [CreateSingularField("", field, isOptional: false)]) { IsOptional = true };
+            return new SchemaField(
+                field.Name, FieldKind.List, "repeated", () => [CreateSingularField("", field, isOptional: false)])
+            {
+                IsOptional = true,
+            };
         }
 
         return CreateSingularField(field.Name, field, !field.IsRequired);
@@ -48,7 +66,11 @@ internal static class ProtobufFields
                 return CreateMessageField(name, message, isOptional, description);
             }
 
-            return new SchemaField(name, FieldKind.Json, "message") { IsOptional = isOptional, Description = description };
+            return new SchemaField(name, FieldKind.Json, "message")
+            {
+                IsOptional = isOptional,
+                Description = description,
+            };
         }
 
         var kind = field.Kind switch

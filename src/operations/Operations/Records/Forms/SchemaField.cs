@@ -35,7 +35,8 @@ public enum FieldKind
 /// <summary>A part of a schema, as a form shows it. Also the schema itself, whose name is empty.</summary>
 /// <param name="type">What the schema calls the type.</param>
 /// <param name="parts">Evaluated on demand, because a type may be recursive.</param>
-public sealed class SchemaField(string name, FieldKind kind, string type, Func<IReadOnlyList<SchemaField>>? parts = null)
+public sealed class SchemaField(
+    string name, FieldKind kind, string type, Func<IReadOnlyList<SchemaField>>? parts = null)
 {
     private readonly Lazy<IReadOnlyList<SchemaField>> _parts = new(parts ?? (() => []));
 
@@ -60,7 +61,9 @@ public sealed class SchemaField(string name, FieldKind kind, string type, Func<I
     /// <summary>The name that wraps a union's value in JSON; null if the value has no wrapper.</summary>
     internal string? Branch { get; init; }
 
-    /// <summary>Turns what is typed into the JSON that the schema's codec reads; null where both are the same.</summary>
+    /// <summary>
+    /// Turns what is typed into the JSON that the schema's codec reads; null where both are the same.
+    /// </summary>
     internal Func<string, string>? Convert { get; init; }
 
     /// <summary>The fields of a registered schema.</summary>

@@ -37,14 +37,19 @@ public sealed partial class MaskRules
     public bool MayConcern(string topic) => Tags.Count > 0 || GetFieldRules(topic).Count > 0;
 
     internal List<FieldRule> GetFieldRules(string topic) =>
-        [.. _fields.Where(rule => FileSystemName.MatchesSimpleExpression(rule.Topics, topic, ignoreCase: false)).Select(rule => rule.Field)];
+        [
+            .. _fields.Where(rule => FileSystemName.MatchesSimpleExpression(rule.Topics, topic, ignoreCase: false))
+                .Select(rule => rule.Field),
+        ];
 
     [GeneratedRegex(@"^(?<topics>[A-Za-z0-9._*-]+) *: *(?<field>(?!\$\.)[^.*\[\];:]+(\.[^.*\[\];:]+)*)$")]
     private static partial Regex Rule();
 }
 
 /// <summary>The name of a field, or several with dots between them, at any depth of a record.</summary>
-/// <remarks>Case, <c>_</c> and <c>-</c> do not count, because Protobuf shows <c>card_number</c> as <c>cardNumber</c>.</remarks>
+/// <remarks>
+/// Case, <c>_</c> and <c>-</c> do not count, because Protobuf shows <c>card_number</c> as <c>cardNumber</c>.
+/// </remarks>
 internal sealed class FieldRule
 {
     private readonly string _pathSuffix;
@@ -68,9 +73,14 @@ internal sealed class FieldRule
     public static string Normalize(string name) =>
         name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal).ToLowerInvariant();
 
-    /// <param name="path">The <see cref="Normalize"/> names from the part on, each after a dot: <c>.value.card.number</c>.</param>
+    /// <param name="path">
+    /// The <see cref="Normalize"/> names from the part on, each after a dot: <c>.value.card.number</c>.
+    /// </param>
     public bool MatchesPath(string path) => path.EndsWith(_pathSuffix, StringComparison.Ordinal);
 
-    /// <summary>Whether a text may be JSON with the field in it, as some connectors write whole documents into one string.</summary>
-    public bool MayBeIn(string text) => text.Contains('{') && Normalize(text).Contains(_lastName, StringComparison.Ordinal);
+    /// <summary>
+    /// Whether a text may be JSON with the field in it, as some connectors write whole documents into one string.
+    /// </summary>
+    public bool MayBeIn(string text) =>
+        text.Contains('{') && Normalize(text).Contains(_lastName, StringComparison.Ordinal);
 }

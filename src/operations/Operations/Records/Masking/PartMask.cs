@@ -5,11 +5,14 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Masking;
 
-/// <summary>Masks the keys or the values of a topic. Data whose fields cannot be distinguished is masked whole.</summary>
+/// <summary>
+/// Masks the keys or the values of a topic. Data whose fields cannot be distinguished is masked whole.
+/// </summary>
 /// <param name="name"><c>key</c> or <c>value</c>.</param>
 /// <param name="newest">The newest schema of the topic's subject; null if there is none.</param>
 /// <param name="problem">Why all data is masked; null if the rules can be applied.</param>
-internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<string> tags, RegisteredSchema? newest, string? problem)
+internal sealed class PartMask(
+    string name, List<FieldRule> fields, HashSet<string> tags, RegisteredSchema? newest, string? problem)
 {
     private const string Masked = $"\"{MaskRules.Sign}\"";
     private const string NoFields = "All is masked, because the data cannot be read as fields.";
@@ -58,7 +61,9 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
 
         using var json = part.ParseJson();
         var masked = JsonLocation.Rewrite(
-            json.RootElement, schemas, (place, value) => IsTagged(place, schemas) || IsNamedByRule(place, value) ? Masked : null);
+            json.RootElement,
+            schemas,
+            (place, value) => IsTagged(place, schemas) || IsNamedByRule(place, value) ? Masked : null);
         return masked.IsEmpty ? part : part with { Text = Texts.OfJson(masked.Span), IsMasked = true };
     }
 

@@ -13,10 +13,13 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
 
     public PartMask Value => value;
 
-    /// <summary>Whether the registry is to be asked again: the topic's newest schemas may have other tags by now.</summary>
+    /// <summary>
+    /// Whether the registry is to be asked again: the topic's newest schemas may have other tags by now.
+    /// </summary>
     public bool IsOutdated => Environment.TickCount64 - _loadedAtMs > LifetimeMs;
 
-    public static async Task<TopicMask> LoadAsync(string topic, MaskRules rules, ISchemaRegistry? registry, CancellationToken cancellation)
+    public static async Task<TopicMask> LoadAsync(
+        string topic, MaskRules rules, ISchemaRegistry? registry, CancellationToken cancellation)
     {
         var fields = rules.GetFieldRules(topic);
         var keyMask = await LoadPartMaskAsync("key").ConfigureAwait(false);
@@ -35,11 +38,13 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
 
             try
             {
-                // A tag that is added makes a new version of the schema, and is meant for the records of older versions too.
+                // A tag that is added makes a new version of the schema, and is meant for the records of older versions
+                // too.
                 RegisteredSchema? newest = null;
                 if (rules.Tags.Count > 0)
                 {
-                    newest = await RecordWriter.FindSchemaAsync(registry, topic, part == "key", cancellation).ConfigureAwait(false);
+                    newest = await RecordWriter.FindSchemaAsync(registry, topic, part == "key", cancellation)
+                        .ConfigureAwait(false);
                 }
 
                 return new PartMask(part, GetPartRules(part), rules.Tags, newest, null);
@@ -54,7 +59,9 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
     public ShownHeader Apply(ShownHeader header)
     {
         var isMasked = headers.Exists(rule =>
-            rule.IsWhole || rule.MatchesPath($".headers.{FieldRule.Normalize(header.Name)}") || rule.MayBeIn(header.Value ?? ""));
+            rule.IsWhole
+                || rule.MatchesPath($".headers.{FieldRule.Normalize(header.Name)}")
+                || rule.MayBeIn(header.Value ?? ""));
         return isMasked ? header with { Value = MaskRules.Sign } : header;
     }
 }

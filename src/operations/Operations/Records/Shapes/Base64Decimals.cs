@@ -6,7 +6,9 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Shapes;
 
-/// <summary>Converts between numbers and the decimals of Protobuf and JSON Schema, which have their digits as bytes in Base64.</summary>
+/// <summary>
+/// Converts between numbers and the decimals of Protobuf and JSON Schema, which have their digits as bytes in Base64.
+/// </summary>
 internal static class Base64Decimals
 {
     private const int MaxDepth = 1000;
@@ -21,12 +23,15 @@ internal static class Base64Decimals
             return json;
         }
 
-        using var document = JsonDocument.Parse(RecordJson.Repair(json).ToArray(), new JsonDocumentOptions { MaxDepth = MaxDepth });
+        using var document = JsonDocument.Parse(
+            RecordJson.Repair(json).ToArray(), new JsonDocumentOptions { MaxDepth = MaxDepth });
         var rewritten = JsonLocation.Rewrite(document.RootElement, [shape], ConvertToNumber);
         return rewritten.IsEmpty ? json : rewritten.Span;
     }
 
-    /// <summary>Turns numbers into the decimal messages of a Protobuf schema, so that what is shown can be written again.</summary>
+    /// <summary>
+    /// Turns numbers into the decimal messages of a Protobuf schema, so that what is shown can be written again.
+    /// </summary>
     /// <returns>Null if there is no such number.</returns>
     public static JsonDocument? ToMessages(JsonElement json, RegisteredSchema schema)
     {
@@ -77,7 +82,9 @@ internal static class Base64Decimals
         }
 
         // A Protobuf decimal is a message that carries its own scale.
-        if (value.ValueKind == JsonValueKind.Object && value.TryGetProperty("scale", out var places) && places.TryGetInt32(out scale))
+        if (value.ValueKind == JsonValueKind.Object
+            && value.TryGetProperty("scale", out var places)
+            && places.TryGetInt32(out scale))
         {
             value.TryGetProperty("value", out value);
         }
@@ -92,13 +99,17 @@ internal static class Base64Decimals
 
     private static string? ConvertToMessage(JsonLocation place, JsonElement value)
     {
-        if (value.ValueKind != JsonValueKind.Number || FindDecimalScale(place) is null || ExactNumber.Parse(value.GetRawText()) is not { } number)
+        if (value.ValueKind != JsonValueKind.Number
+            || FindDecimalScale(place) is null
+            || ExactNumber.Parse(value.GetRawText()) is not { } number)
         {
             return null;
         }
 
         var digits = Convert.ToBase64String(number.Unscaled.ToByteArray(isBigEndian: true));
         var precision = BigInteger.Abs(number.Unscaled).ToString(CultureInfo.InvariantCulture).Length;
-        return string.Create(CultureInfo.InvariantCulture, $$"""{"value":"{{digits}}","precision":{{precision}},"scale":{{number.Scale}}}""");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $$"""{"value":"{{digits}}","precision":{{precision}},"scale":{{number.Scale}}}""");
     }
 }

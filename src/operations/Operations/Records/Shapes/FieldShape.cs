@@ -1,11 +1,15 @@
 namespace Milena.Operations.Records.Shapes;
 
-/// <summary>What a schema says about one place in the JSON of a record. Shapes form a graph, because a type may contain itself.</summary>
+/// <summary>
+/// What a schema says about one place in the JSON of a record. Shapes form a graph, because a type may contain itself.
+/// </summary>
 internal sealed class FieldShape
 {
     private FieldShape[]? _all;
 
-    /// <summary>The shapes that can hold at the same place: a field's type, the branches of a union, the items of an array.</summary>
+    /// <summary>
+    /// The shapes that can hold at the same place: a field's type, the branches of a union, the items of an array.
+    /// </summary>
     public List<FieldShape> Same { get; } = [];
 
     public Dictionary<string, FieldShape> Members { get; } = [];
@@ -21,7 +25,9 @@ internal sealed class FieldShape
     /// <summary>Whether a JSON Schema allows a plain string here.</summary>
     public bool IsText { get; set; }
 
-    /// <summary>Set for a decimal that is not written as a number. A Protobuf decimal has its scale in the data.</summary>
+    /// <summary>
+    /// Set for a decimal that is not written as a number. A Protobuf decimal has its scale in the data.
+    /// </summary>
     public int? DecimalScale { get; set; }
 
     /// <summary>This shape, and all that <see cref="Same"/> leads to.</summary>

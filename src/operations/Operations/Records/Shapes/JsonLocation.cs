@@ -18,15 +18,19 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
     };
 
     /// <summary>Copies JSON, with other values at some places.</summary>
-    /// <param name="replace">Returns the JSON that takes the place of a value, or null to keep the value and look into it.</param>
+    /// <param name="replace">
+    /// Returns the JSON that takes the place of a value, or null to keep the value and look into it.
+    /// </param>
     /// <returns>Empty if nothing was replaced.</returns>
-    public static ReadOnlyMemory<byte> Rewrite(JsonElement json, IEnumerable<SchemaShape> schemas, Func<JsonLocation, JsonElement, string?> replace)
+    public static ReadOnlyMemory<byte> Rewrite(
+        JsonElement json, IEnumerable<SchemaShape> schemas, Func<JsonLocation, JsonElement, string?> replace)
     {
         var buffer = new ArrayBufferWriter<byte>();
         var isChanged = false;
         using (var writer = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
-            CopyValue(new JsonLocation(null, null, 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, writer);
+            CopyValue(
+                new JsonLocation(null, null, 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, writer);
         }
 
         return isChanged ? buffer.WrittenMemory : default;

@@ -3,18 +3,25 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Shapes;
 
-/// <summary>The fields of an Avro, Protobuf or JSON schema in one form, with their tags. Safe for several threads.</summary>
+/// <summary>
+/// The fields of an Avro, Protobuf or JSON schema in one form, with their tags. Safe for several threads.
+/// </summary>
 internal sealed class SchemaShape
 {
     private const string TagsMember = "confluent:tags";
     private const string ConnectDecimal = "org.apache.kafka.connect.data.Decimal";
 
     private static readonly string[] SubschemaKeywords =
-        ["allOf", "anyOf", "oneOf", "then", "else", "items", "prefixItems", "additionalItems", "unevaluatedItems", "contains"];
+        [
+            "allOf", "anyOf", "oneOf", "then", "else", "items", "prefixItems", "additionalItems", "unevaluatedItems",
+            "contains",
+        ];
 
     private readonly Dictionary<object, FieldShape> _shapes = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Shapes that are not filled yet. A queue in place of recursion, because chains of types can be long.</summary>
+    /// <summary>
+    /// Shapes that are not filled yet. A queue in place of recursion, because chains of types can be long.
+    /// </summary>
     private readonly Queue<object> _unfilled = [];
 
     private readonly RegisteredSchema _schema;
@@ -36,7 +43,11 @@ internal sealed class SchemaShape
         }
 
         PathTags = schema is { Schema: JsonSchema, Metadata.Tags.Count: > 0 } ? schema.Metadata : null;
-        Tags = [.. _shapes.Values.SelectMany(shape => shape.Tags), .. PathTags?.Tags.Values.SelectMany(tags => tags) ?? []];
+        Tags =
+        [
+            .. _shapes.Values.SelectMany(shape => shape.Tags),
+            .. PathTags?.Tags.Values.SelectMany(tags => tags) ?? [],
+        ];
         HasAny = _shapes.Values.Any(shape => shape.IsAny);
         HasDecimals = _shapes.Values.Any(shape => shape.DecimalScale is not null);
     }
@@ -49,7 +60,9 @@ internal sealed class SchemaShape
     /// <summary>The tags of all fields.</summary>
     public HashSet<string> Tags { get; }
 
-    /// <summary>The metadata of a JSON Schema, which names fields by their paths in the data; null if it has no tags.</summary>
+    /// <summary>
+    /// The metadata of a JSON Schema, which names fields by their paths in the data; null if it has no tags.
+    /// </summary>
     public SchemaRules? PathTags { get; }
 
     public bool HasAny { get; }
@@ -153,7 +166,11 @@ internal sealed class SchemaShape
         shape.Tags.AddRange(ReadStrings(json[TagsMember]));
         shape.IsText = json.TextOf("type") == "string" || ReadStrings(json["type"]).Contains("string");
         if (json.TextOf("title") == ConnectDecimal
-            && int.TryParse(json["connect.parameters"]?["scale"]?.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var scale))
+            && int.TryParse(
+                json["connect.parameters"]?["scale"]?.Text,
+                NumberStyles.AllowLeadingSign,
+                CultureInfo.InvariantCulture,
+                out var scale))
         {
             shape.DecimalScale = scale;
         }
@@ -162,18 +179,23 @@ internal sealed class SchemaShape
         [
             document.FindReferenceTarget(json),
             document.FindDynamicTarget(json),
-            .. SubschemaKeywords.Select(keyword => json[keyword]).SelectMany(data => data is { Kind: JsonKind.Array } ? data.Items : [data!]),
+            .. SubschemaKeywords.Select(keyword => json[keyword])
+                .SelectMany(data => data is { Kind: JsonKind.Array } ? data.Items : [data!]),
             .. GetSubschemas("dependentSchemas").Concat(GetSubschemas("dependencies")),
         ];
         shape.Same.AddRange(same.OfType<JsonData>().Select(GetOrAddShape));
         // Patterns are not evaluated: the schema of a pattern counts for every member.
-        shape.Same.AddRange(GetSubschemas("patternProperties").Select(member => new FieldShape { Others = GetOrAddShape(member) }));
-        shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } others ? GetOrAddShape(others) : null;
+        shape.Same.AddRange(
+            GetSubschemas("patternProperties").Select(member => new FieldShape { Others = GetOrAddShape(member) }));
+        shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } others
+            ? GetOrAddShape(others)
+            : null;
         foreach (var (name, member) in json["properties"]?.Members ?? [])
         {
             shape.Members[name] = GetOrAddShape(member);
         }
 
-        IEnumerable<JsonData> GetSubschemas(string keyword) => json[keyword]?.Members.Values ?? Enumerable.Empty<JsonData>();
+        IEnumerable<JsonData> GetSubschemas(string keyword) =>
+            json[keyword]?.Members.Values ?? Enumerable.Empty<JsonData>();
     }
 }

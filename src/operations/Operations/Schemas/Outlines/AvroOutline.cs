@@ -20,9 +20,11 @@ internal static class AvroOutline
         Nested = TypesIn(field.Type),
     };
 
-    private static bool IsNullable(AvroType type) => type.Kind == AvroKind.Null || (type.Kind == AvroKind.Union && type.Parts.Any(IsNullable));
+    private static bool IsNullable(AvroType type) =>
+        type.Kind == AvroKind.Null || (type.Kind == AvroKind.Union && type.Parts.Any(IsNullable));
 
-    private static IEnumerable<AvroType> FindLeafTypes(AvroType type) => type.Parts.Count == 0 ? [type] : type.Parts.SelectMany(FindLeafTypes).Distinct();
+    private static IEnumerable<AvroType> FindLeafTypes(AvroType type) =>
+        type.Parts.Count == 0 ? [type] : type.Parts.SelectMany(FindLeafTypes).Distinct();
 
     private static string FormatTypeName(AvroType type) => type switch
     {

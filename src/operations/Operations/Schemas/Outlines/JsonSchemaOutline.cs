@@ -2,7 +2,9 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Schemas.Outlines;
 
-/// <summary>Reads the objects of a JSON Schema for a <see cref="SchemaOutline"/>. Conditions and negations add no fields.</summary>
+/// <summary>
+/// Reads the objects of a JSON Schema for a <see cref="SchemaOutline"/>. Conditions and negations add no fields.
+/// </summary>
 internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
 {
     public List<OutlineType> TypesIn(JsonData schema) =>
@@ -30,40 +32,60 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
 
     /// <summary>The values of keywords that take one value or a list.</summary>
     private static IEnumerable<JsonData> GetKeywordValues(JsonData schema, params string[] keywords) => keywords
-        .Select(keyword => schema[keyword]).OfType<JsonData>().SelectMany(value => value.Kind == JsonKind.Array ? value.Items : [value]);
+        .Select(keyword => schema[keyword])
+        .OfType<JsonData>()
+        .SelectMany(value => value.Kind == JsonKind.Array ? value.Items : [value]);
 
     private static IEnumerable<JsonData> GetBranches(JsonData schema) => GetKeywordValues(schema, "oneOf", "anyOf");
 
-    private static IEnumerable<JsonData> GetItemSchemas(JsonData schema) => GetKeywordValues(schema, "prefixItems", "items").Where(item => !item.IsFalse);
+    private static IEnumerable<JsonData> GetItemSchemas(JsonData schema) =>
+        GetKeywordValues(schema, "prefixItems", "items").Where(item => !item.IsFalse);
 
-    private static IEnumerable<JsonData> GetMapValueSchemas(JsonData schema) => GetKeywordValues(schema, "patternProperties")
-        .SelectMany(patterns => patterns.Members.Values).Concat(GetKeywordValues(schema, "additionalProperties")).Where(value => value.Kind == JsonKind.Object);
+    private static IEnumerable<JsonData> GetMapValueSchemas(JsonData schema) =>
+        GetKeywordValues(schema, "patternProperties")
+            .SelectMany(patterns => patterns.Members.Values)
+            .Concat(GetKeywordValues(schema, "additionalProperties"))
+            .Where(value => value.Kind == JsonKind.Object);
 
     private IEnumerable<JsonData> GetNestedSchemas(JsonData schema) =>
-        GetMergedParts(schema).SelectMany(part => GetBranches(part).Concat(GetItemSchemas(part)).Concat(GetMapValueSchemas(part)));
+        GetMergedParts(schema)
+            .SelectMany(part => GetBranches(part).Concat(GetItemSchemas(part)).Concat(GetMapValueSchemas(part)));
 
-    private JsonData? ResolveReference(JsonData schema) => document.FindReferenceTarget(schema) ?? document.FindDynamicTarget(schema);
+    private JsonData? ResolveReference(JsonData schema) =>
+        document.FindReferenceTarget(schema) ?? document.FindDynamicTarget(schema);
 
     /// <summary>The schema, and those that apply together with it through <c>$ref</c> and <c>allOf</c>.</summary>
-    private List<JsonData> GetMergedParts(JsonData schema) => FindReachable(schema, part => GetKeywordValues(part, "allOf").Prepend(ResolveReference(part) ?? part));
+    private List<JsonData> GetMergedParts(JsonData schema) =>
+        FindReachable(schema, part => GetKeywordValues(part, "allOf").Prepend(ResolveReference(part) ?? part));
 
-    private JsonData FindDefinition(JsonData type) => GetMergedParts(type).First(part => HasProperties(part) || part["allOf"] is { Items.Count: > 1 });
+    private JsonData FindDefinition(JsonData type) =>
+        GetMergedParts(type).First(part => HasProperties(part) || part["allOf"] is { Items.Count: > 1 });
 
     private IEnumerable<OutlineField> CreateFields(JsonData type)
     {
         var parts = GetMergedParts(type);
-        var required = parts.SelectMany(part => GetKeywordValues(part, "required")).Select(name => name.Text).ToHashSet();
+        var required = parts.SelectMany(part => GetKeywordValues(part, "required"))
+            .Select(name => name.Text)
+            .ToHashSet();
         var properties = parts.Where(HasProperties).SelectMany(part => part["properties"]!.Members);
         foreach (var (name, schema) in properties.DistinctBy(member => member.Key))
         {
             var merged = GetMergedParts(schema);
-            var constraints = FindReachable(schema, part => GetMergedParts(part).Concat(GetBranches(part)).Concat(GetItemSchemas(part)));
+            var constraints = FindReachable(
+                schema, part => GetMergedParts(part).Concat(GetBranches(part)).Concat(GetItemSchemas(part)));
             yield return new OutlineField(name, FormatTypeName(schema))
             {
                 IsRequired = required.Contains(name),
-                Default = merged.Select(part => part["default"]).OfType<JsonData>().Select(value => JsonSchema.ToJsonText(value)).FirstOrDefault(),
+                Default = merged.Select(part => part["default"])
+                    .OfType<JsonData>()
+                    .Select(value => JsonSchema.ToJsonText(value))
+                    .FirstOrDefault(),
                 Description = merged.Select(part => part.TextOf("description")).OfType<string>().FirstOrDefault(),
-                Symbols = [.. constraints.SelectMany(part => GetKeywordValues(part, "enum", "const")).Select(value => JsonSchema.ToJsonText(value))],
+                Symbols =
+                [
+                    .. constraints.SelectMany(part => GetKeywordValues(part, "enum", "const"))
+                        .Select(value => JsonSchema.ToJsonText(value)),
+                ],
                 Nested = TypesIn(schema),
             };
         }
@@ -80,7 +102,12 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
 
         if (schema["type"] is not null)
         {
-            return string.Join(" | ", GetKeywordValues(schema, "type").Select(type => type.Text).Distinct().Select(type => FormatTypeName(schema, type)));
+            return string.Join(
+                " | ",
+                GetKeywordValues(schema, "type")
+                    .Select(type => type.Text)
+                    .Distinct()
+                    .Select(type => FormatTypeName(schema, type)));
         }
 
         return schema switch
@@ -97,11 +124,13 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
     private string FormatTypeName(JsonData schema, string type) => type switch
     {
         "array" when GetItemSchemas(schema).Any() => $"array<{JoinTypeNames(", ", GetItemSchemas(schema))}>",
-        "object" when !HasProperties(schema) && GetMapValueSchemas(schema).Any() => $"map<{JoinTypeNames(" | ", GetMapValueSchemas(schema))}>",
+        "object" when !HasProperties(schema) && GetMapValueSchemas(schema).Any() =>
+            $"map<{JoinTypeNames(" | ", GetMapValueSchemas(schema))}>",
         "object" => schema.TextOf("title") ?? type,
         not "null" when schema.TextOf("format") is { } format => $"{type} ({format})",
         _ => type,
     };
 
-    private string JoinTypeNames(string separator, IEnumerable<JsonData> schemas) => string.Join(separator, schemas.Select(schema => FormatTypeName(schema)));
+    private string JoinTypeNames(string separator, IEnumerable<JsonData> schemas) =>
+        string.Join(separator, schemas.Select(schema => FormatTypeName(schema)));
 }

@@ -1,7 +1,9 @@
 namespace Milena.Operations.Schemas.Outlines;
 
 /// <summary>A row in the table of a schema's fields.</summary>
-/// <param name="Name">Empty for the heading of one of several types, such as a union's branch or a file's message.</param>
+/// <param name="Name">
+/// Empty for the heading of one of several types, such as a union's branch or a file's message.
+/// </param>
 /// <param name="Type">In the words of the schema's language.</param>
 public sealed record OutlineField(string Name, string Type)
 {
@@ -23,7 +25,9 @@ public sealed record OutlineField(string Name, string Type)
     /// <summary>The values of an enum.</summary>
     public IReadOnlyList<string> Symbols { get; init; } = [];
 
-    /// <summary>The types with fields that this field holds: directly, in arrays and maps, or as branches of a union.</summary>
+    /// <summary>
+    /// The types with fields that this field holds: directly, in arrays and maps, or as branches of a union.
+    /// </summary>
     internal IReadOnlyList<OutlineType> Nested { get; init; } = [];
 }
 

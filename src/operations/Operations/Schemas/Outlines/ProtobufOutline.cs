@@ -5,10 +5,12 @@ namespace Milena.Operations.Schemas.Outlines;
 /// <summary>Reads Protobuf's messages for a <see cref="SchemaOutline"/>.</summary>
 internal sealed class ProtobufOutline(ProtobufSchema schema)
 {
-    public List<OutlineType> Messages() => [.. schema.MessageNames.Select(name => CreateType(schema.Shapes.FindType(name, null)!))];
+    public List<OutlineType> Messages() =>
+        [.. schema.MessageNames.Select(name => CreateType(schema.Shapes.FindType(name, null)!))];
 
     private OutlineType CreateType(ProtoType type) =>
-        new(type.FullName, type.Message!, type.Message!.AllFields.OrderBy(field => field.Number).Select(field => CreateField(type, field)));
+        new(type.FullName, type.Message!, type.Message!.AllFields.OrderBy(field => field.Number)
+            .Select(field => CreateField(type, field)));
 
     private OutlineField CreateField(ProtoType owner, ProtoField field)
     {
@@ -25,7 +27,9 @@ internal sealed class ProtobufOutline(ProtobufSchema schema)
             Description = doc?.Text,
             Symbols = [.. type?.Enum?.Constants.Select(constant => constant.Name) ?? []],
             // Well-known types, such as Timestamp, are read as single values.
-            Nested = type?.Message is null || type.FullName.StartsWith("google.protobuf.", StringComparison.Ordinal) ? [] : [CreateType(type)],
+            Nested = type?.Message is null || type.FullName.StartsWith("google.protobuf.", StringComparison.Ordinal)
+                ? []
+                : [CreateType(type)],
         };
     }
 
@@ -36,5 +40,6 @@ internal sealed class ProtobufOutline(ProtobufSchema schema)
         return oneOf is null ? name : $"{name} (oneof {oneOf.Name})";
     }
 
-    private static ProtoValue? FindOption(ProtoField field, string name) => field.Options.FirstOrDefault(option => option.Name == name)?.Value;
+    private static ProtoValue? FindOption(ProtoField field, string name) =>
+        field.Options.FirstOrDefault(option => option.Name == name)?.Value;
 }

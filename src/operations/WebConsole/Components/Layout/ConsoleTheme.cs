@@ -53,10 +53,30 @@ internal static class ConsoleTheme
         Typography = new Typography
         {
             Default = new DefaultTypography { FontFamily = SystemFonts, FontSize = ".875rem", LineHeight = "1.45" },
-            H1 = new H1Typography { FontFamily = SystemFonts, FontSize = "1.375rem", FontWeight = "600", LineHeight = "1.3", LetterSpacing = "0" },
-            H2 = new H2Typography { FontFamily = SystemFonts, FontSize = "1.05rem", FontWeight = "600", LineHeight = "1.4", LetterSpacing = "0" },
+            H1 = new H1Typography
+            {
+                FontFamily = SystemFonts,
+                FontSize = "1.375rem",
+                FontWeight = "600",
+                LineHeight = "1.3",
+                LetterSpacing = "0",
+            },
+            H2 = new H2Typography
+            {
+                FontFamily = SystemFonts,
+                FontSize = "1.05rem",
+                FontWeight = "600",
+                LineHeight = "1.4",
+                LetterSpacing = "0",
+            },
             Body1 = new Body1Typography { FontFamily = SystemFonts, FontSize = ".875rem", LetterSpacing = "0" },
-            Button = new ButtonTypography { FontFamily = SystemFonts, TextTransform = "none", FontWeight = "600", LetterSpacing = "0" },
+            Button = new ButtonTypography
+            {
+                FontFamily = SystemFonts,
+                TextTransform = "none",
+                FontWeight = "600",
+                LetterSpacing = "0",
+            },
         },
         LayoutProperties = new LayoutProperties { DefaultBorderRadius = "6px" },
     };

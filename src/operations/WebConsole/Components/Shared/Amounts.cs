@@ -32,7 +32,8 @@ internal static class Amounts
     public static string Count(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
     /// <summary>A share of 1: 0.4%, 37%.</summary>
-    public static string Percent(double share) => share.ToString(share < 0.1 ? "0.#%" : "0%", CultureInfo.InvariantCulture);
+    public static string Percent(double share) =>
+        share.ToString(share < 0.1 ? "0.#%" : "0%", CultureInfo.InvariantCulture);
 
     /// <summary>The largest unit that fits: 40 s, 12 min, 3 h, 5 d.</summary>
     public static string Duration(TimeSpan time) => time switch
@@ -44,7 +45,9 @@ internal static class Amounts
         _ => string.Create(CultureInfo.InvariantCulture, $"{time.TotalDays:0} d"),
     };
 
-    /// <summary>A moment in the reader's zone, to the millisecond and with its offset: 2025-07-01 14:00:00.000+02:00.</summary>
+    /// <summary>
+    /// A moment in the reader's zone, to the millisecond and with its offset: 2025-07-01 14:00:00.000+02:00.
+    /// </summary>
     public static string Moment(DateTimeOffset time)
     {
         var localTime = TimeZoneInfo.ConvertTime(time, ReaderZone.Current);
@@ -56,5 +59,6 @@ internal static class Amounts
         return localTime.ToString("yyyy-MM-dd HH:mm:ss.fffzzz", CultureInfo.InvariantCulture);
     }
 
-    public static string Utc(DateTimeOffset time) => time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    public static string Utc(DateTimeOffset time) =>
+        time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 }

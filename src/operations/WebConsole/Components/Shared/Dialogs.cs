@@ -8,7 +8,8 @@ internal static class Dialogs
     /// <param name="text">Names what is lost.</param>
     /// <param name="action">The label of the confirming button.</param>
     /// <param name="word">The word that the user must type first; null if a click is enough.</param>
-    public static async Task<bool> ConfirmAsync(this IDialogService dialogs, string title, string text, string action, string? word = null)
+    public static async Task<bool> ConfirmAsync(
+        this IDialogService dialogs, string title, string text, string action, string? word = null)
     {
         var dialog = await dialogs.ShowAsync<ConfirmDialog>(title, new DialogParameters<ConfirmDialog>
         {

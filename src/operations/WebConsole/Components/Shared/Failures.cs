@@ -11,8 +11,10 @@ internal static class Failures
 {
     public static string Describe(Exception failure) => failure switch
     {
-        ClientException or SqlClientException or InvalidOperationException or FormatException or ArgumentException => failure.Message,
-        HttpRequestException { StatusCode: null } or TimeoutException or OperationCanceledException => CommonTexts.NoResponse,
+        ClientException or SqlClientException or InvalidOperationException or FormatException or ArgumentException =>
+            failure.Message,
+        HttpRequestException { StatusCode: null } or TimeoutException or OperationCanceledException =>
+            CommonTexts.NoResponse,
         _ => string.Format(null, CommonTexts.Failed, failure.Message),
     };
 

@@ -12,12 +12,17 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Hosting.Sso;
 
-/// <summary>Turns a visit to the provider into a session. ASP.NET Core's handler does the code flow, with PKCE, state and nonce.</summary>
+/// <summary>
+/// Turns a visit to the provider into a session. ASP.NET Core's handler does the code flow, with PKCE, state and nonce.
+/// </summary>
 internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
 {
     private const string CallbackPath = "/sso/callback";
 
-    /// <summary>Browsers share cookies between the ports of a host. The prefix keeps other hosts of the domain from setting this one.</summary>
+    /// <summary>
+    /// Browsers share cookies between the ports of a host. The prefix keeps other hosts of the domain from setting this
+    /// one.
+    /// </summary>
     public string CookieName => $"{(HasTls ? "__Host-" : "")}milena-session-{Settings.Url.Port}";
 
     public string RedirectUri => new Uri(Settings.Url, CallbackPath).AbsoluteUri;
@@ -38,7 +43,10 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
             .AddOpenIdConnect(ConfigureOpenIdConnect);
         // The handler would log the provider's errors unredacted. This class reports them instead.
         services.AddTransient(serviceProvider => new OpenIdConnectHandler(
-            serviceProvider.GetRequiredService<IOptionsMonitor<OpenIdConnectOptions>>(), NullLoggerFactory.Instance, HtmlEncoder.Default, UrlEncoder.Default));
+            serviceProvider.GetRequiredService<IOptionsMonitor<OpenIdConnectOptions>>(),
+            NullLoggerFactory.Instance,
+            HtmlEncoder.Default,
+            UrlEncoder.Default));
     }
 
     /// <param name="returnPath">The page that the user gets after the login.</param>
@@ -50,11 +58,13 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
             var discovery = await provider.Client.DiscoverAsync(context.RequestAborted);
             var scopes = (Settings.Scopes ?? OidcClient.DefaultScopes(discovery)).Split(' ').Union(["openid"]);
             await context.ChallengeAsync(
-                OpenIdConnectDefaults.AuthenticationScheme, new OpenIdConnectChallengeProperties { RedirectUri = returnPath, Scope = [.. scopes] });
+                OpenIdConnectDefaults.AuthenticationScheme,
+                new OpenIdConnectChallengeProperties { RedirectUri = returnPath, Scope = [.. scopes] });
         }
         catch (Exception e) when (e is OidcException or InvalidOperationException)
         {
-            await ReportFailedLoginAsync(context, StatusCodes.Status503ServiceUnavailable, e.GetBaseException().Message);
+            await ReportFailedLoginAsync(
+                context, StatusCodes.Status503ServiceUnavailable, e.GetBaseException().Message);
         }
     }
 
@@ -81,7 +91,8 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         options.Events.OnRemoteFailure = context =>
         {
             context.HandleResponse();
-            return ReportFailedLoginAsync(context.HttpContext, StatusCodes.Status403Forbidden, DescribeFailure(context.Failure!));
+            return ReportFailedLoginAsync(
+                context.HttpContext, StatusCodes.Status403Forbidden, DescribeFailure(context.Failure!));
         };
     }
 
@@ -109,7 +120,8 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
     private async Task ReadTokensAsync(TokenResponseReceivedContext context)
     {
         var tokens = context.TokenEndpointResponse;
-        context.HttpContext.Features.Set(new SsoSession(provider, await provider.ValidateAsync(tokens.IdToken ?? ""), tokens.RefreshToken));
+        context.HttpContext.Features.Set(
+            new SsoSession(provider, await provider.ValidateAsync(tokens.IdToken ?? ""), tokens.RefreshToken));
     }
 
     private async Task OpenSessionAsync(TicketReceivedContext context)
@@ -121,7 +133,8 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
 
     private string DescribeFailure(Exception failure) => failure switch
     {
-        _ when failure.Data["error"] is string error => provider.Client.Explain(error, failure.Data["error_description"] as string),
+        _ when failure.Data["error"] is string error =>
+            provider.Client.Explain(error, failure.Data["error_description"] as string),
         HttpRequestException or OperationCanceledException => string.Format(LoginTexts.Unreachable, failure.Message),
         AuthenticationFailureException => string.Format(LoginTexts.NotCompleted, failure.Message, Settings.Url),
         _ => failure.Message,

@@ -15,10 +15,15 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Hosting.Sso;
 
-/// <summary>Admits requests by their session, and sends browsers without one to the login. Other credentials go on to the web host.</summary>
+/// <summary>
+/// Admits requests by their session, and sends browsers without one to the login. Other credentials go on to the web
+/// host.
+/// </summary>
 internal sealed class SingleSignOn
 {
-    /// <summary>At the root, because a browser sends a password unasked only below the folder that has asked for it.</summary>
+    /// <summary>
+    /// At the root, because a browser sends a password unasked only below the folder that has asked for it.
+    /// </summary>
     private const string PasswordPath = "/password-login";
 
     /// <summary>Web servers reject a URL of over 8 KiB, and an ID token grows with its groups.</summary>
@@ -76,12 +81,15 @@ internal sealed class SingleSignOn
     }
 
     private static bool IsPageRequest(HttpRequest request) =>
-        HttpMethods.IsGet(request.Method) && request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal);
+        HttpMethods.IsGet(request.Method)
+        && request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal);
 
     private async Task AdmitRequestAsync(HttpContext context, RequestDelegate next)
     {
         var request = context.Request;
-        if (request.Headers.Authorization.Count > 0 || request.Path.StartsWithSegments("/sso") || request.Path.Value is "/logout" or PasswordPath)
+        if (request.Headers.Authorization.Count > 0
+            || request.Path.StartsWithSegments("/sso")
+            || request.Path.Value is "/logout" or PasswordPath)
         {
             await next(context);
         }
@@ -115,12 +123,19 @@ internal sealed class SingleSignOn
         }
 
         return PlainPage.WriteAsync(
-            context, StatusCodes.Status200OK, "Milena", "", (LoginTexts.WithSso, login), (LoginTexts.WithPassword, $"{PasswordPath}{query}"));
+            context,
+            StatusCodes.Status200OK,
+            "Milena",
+            "",
+            (LoginTexts.WithSso, login),
+            (LoginTexts.WithPassword, $"{PasswordPath}{query}"));
     }
 
-    private async Task ServeWithSessionAsync(HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
+    private async Task ServeWithSessionAsync(
+        HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
     {
-        context.Features.Set(_options.CallerOf(new Requester(grant.User, HttpAccess.HostOf(context.Connection.RemoteIpAddress))));
+        context.Features.Set(
+            _options.CallerOf(new Requester(grant.User, HttpAccess.HostOf(context.Connection.RemoteIpAddress))));
         context.Features.Set(grant);
         try
         {
@@ -146,8 +161,11 @@ internal sealed class SingleSignOn
         }
     }
 
-    /// <summary>An open page makes no further requests, so its connection renews the session, and is closed when the grant ends.</summary>
-    private static async Task ServeCircuitAsync(HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
+    /// <summary>
+    /// An open page makes no further requests, so its connection renews the session, and is closed when the grant ends.
+    /// </summary>
+    private static async Task ServeCircuitAsync(
+        HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
     {
         var lifetime = context.Features.GetRequiredFeature<IHttpRequestLifetimeFeature>();
         var serving = next(context);
@@ -176,7 +194,9 @@ internal sealed class SingleSignOn
         await context.Response.WriteAsync(session is { IsLoggedOut: true } ? "logged-out" : grant?.Id ?? "none");
     }
 
-    /// <remarks>The cookie stays, so that other tabs learn of the logout and do not log in again by themselves.</remarks>
+    /// <remarks>
+    /// The cookie stays, so that other tabs learn of the logout and do not log in again by themselves.
+    /// </remarks>
     private async Task LogOutAsync(HttpContext context)
     {
         if (_sessions.Find(context.User) is not { IsLoggedOut: false } session)
@@ -189,7 +209,8 @@ internal sealed class SingleSignOn
         if (context.Request.Query["grant"] != grant.Id)
         {
             // The link is old, or on another site.
-            await PlainPage.WriteAsync(context, StatusCodes.Status200OK, grant.User.Name, "", (CommonTexts.LogOut, $"?grant={grant.Id}"));
+            await PlainPage.WriteAsync(
+                context, StatusCodes.Status200OK, grant.User.Name, "", (CommonTexts.LogOut, $"?grant={grant.Id}"));
             return;
         }
 

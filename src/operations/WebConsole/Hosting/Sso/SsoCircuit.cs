@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Components.Server.Circuits;
 
 namespace Milena.WebConsole.Hosting.Sso;
 
-/// <summary>A circuit outlives its connection. This keeps a browser from resuming it, with the old rights, after its grant has ended.</summary>
+/// <summary>
+/// A circuit outlives its connection. This keeps a browser from resuming it, with the old rights, after its grant has
+/// ended.
+/// </summary>
 internal sealed class SsoCircuit(SsoSessions sessions, AuthenticationStateProvider authentication) : CircuitHandler
 {
     private string? _grantId;
@@ -27,7 +30,8 @@ internal sealed class SsoCircuit(SsoSessions sessions, AuthenticationStateProvid
             return Task.CompletedTask;
         }
 
-        if (sessions.FindByGrant(_grantId) is not { Grant: { Ended.IsCompleted: false } grant } session || grant.Id != _grantId)
+        if (sessions.FindByGrant(_grantId) is not { Grant: { Ended.IsCompleted: false } grant } session
+            || grant.Id != _grantId)
         {
             throw new UnauthorizedAccessException("The page belongs to a login that has ended.");
         }
@@ -45,6 +49,7 @@ internal sealed class SsoCircuit(SsoSessions sessions, AuthenticationStateProvid
     }
 
     /// <summary>With long polling, a connection also outlives its requests.</summary>
-    public override Func<CircuitInboundActivityContext, Task> CreateInboundActivityHandler(Func<CircuitInboundActivityContext, Task> next) =>
+    public override Func<CircuitInboundActivityContext, Task> CreateInboundActivityHandler(
+        Func<CircuitInboundActivityContext, Task> next) =>
         context => HasEnded ? Task.CompletedTask : next(context);
 }

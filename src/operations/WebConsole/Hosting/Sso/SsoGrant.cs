@@ -2,7 +2,10 @@ using Milena.Security;
 
 namespace Milena.WebConsole.Hosting.Sso;
 
-/// <summary>A session's user with one set of groups. An open page keeps the rights that it began with, so it ends with its grant.</summary>
+/// <summary>
+/// A session's user with one set of groups. An open page keeps the rights that it began with, so it ends with its
+/// grant.
+/// </summary>
 internal sealed class SsoGrant(Principal user)
 {
     public const string Claim = "grant";

@@ -9,7 +9,10 @@ namespace Milena.WebConsole.Hosting.Sso;
 /// <summary>A valid ID token, and what it says.</summary>
 internal sealed record IdToken(string Text, Principal User, DateTimeOffset ValidUntil);
 
-/// <summary>The console's identity provider. ID tokens pass the same checks as bearer tokens, with the console as their audience.</summary>
+/// <summary>
+/// The console's identity provider. ID tokens pass the same checks as bearer tokens, with the console as their
+/// audience.
+/// </summary>
 internal sealed partial class SsoProvider
 {
     private readonly SignedTokens _tokens;
@@ -23,8 +26,13 @@ internal sealed partial class SsoProvider
         Clock = new MonotonicClock(options.Time);
         Client = new OidcClient(settings.Issuer, settings.ClientId, settings.ClientSecret);
         var keys = new JsonWebKeys(
-            Client.ReadKeysAsync, failure => LogNoKeys(failure.Message), refresh: TimeSpan.FromHours(1), pause: TimeSpan.Zero, options.Time);
-        _tokens = new SignedTokens(keys, options.Claims with { Issuer = settings.Issuer, Audiences = [settings.ClientId] }, options.Time);
+            Client.ReadKeysAsync,
+            failure => LogNoKeys(failure.Message),
+            refresh: TimeSpan.FromHours(1),
+            pause: TimeSpan.Zero,
+            options.Time);
+        _tokens = new SignedTokens(
+            keys, options.Claims with { Issuer = settings.Issuer, Audiences = [settings.ClientId] }, options.Time);
     }
 
     public SsoOptions Options { get; }
@@ -48,7 +56,9 @@ internal sealed partial class SsoProvider
         return new IdToken(token, user, result.ValidUntil);
     }
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "The console logs in at {Issuer}, which must allow the redirect URI {RedirectUri}")]
+    [LoggerMessage(
+        Level = LogLevel.Information,
+        Message = "The console logs in at {Issuer}, which must allow the redirect URI {RedirectUri}")]
     public partial void LogStart(string issuer, string redirectUri);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "The console session of {User} is not renewed: {Reason}")]

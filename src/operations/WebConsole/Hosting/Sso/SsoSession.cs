@@ -4,7 +4,9 @@ using Milena.Security;
 namespace Milena.WebConsole.Hosting.Sso;
 
 /// <summary>The login of one browser, with its tokens. Thread-safe.</summary>
-/// <remarks>Only requests and connected pages renew it, so the provider's idle timeout applies once all tabs are closed.</remarks>
+/// <remarks>
+/// Only requests and connected pages renew it, so the provider's idle timeout applies once all tabs are closed.
+/// </remarks>
 internal sealed class SsoSession
 {
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(5);
@@ -40,7 +42,9 @@ internal sealed class SsoSession
     /// <summary>The provider states a token's end by the wall clock.</summary>
     private TimeSpan TokenTimeLeft => _idToken.ValidUntil - _provider.Options.Time.GetUtcNow();
 
-    /// <summary>Renews the session if that is due. Requests share one renewal, because a refresh token may be valid only once.</summary>
+    /// <summary>
+    /// Renews the session if that is due. Requests share one renewal, because a refresh token may be valid only once.
+    /// </summary>
     /// <returns>Null if the session has ended.</returns>
     public async Task<SsoGrant?> CheckAsync()
     {
@@ -124,7 +128,9 @@ internal sealed class SsoSession
         lock (_gate)
         {
             var previousGrant = _grant;
-            if (isRejected || TokenTimeLeft <= TimeSpan.Zero || !Principal.ByName.Equals(previousGrant.User, _idToken.User))
+            if (isRejected
+                || TokenTimeLeft <= TimeSpan.Zero
+                || !Principal.ByName.Equals(previousGrant.User, _idToken.User))
             {
                 previousGrant.End();
             }

@@ -5,7 +5,9 @@ using Milena.Security;
 
 namespace Milena.WebConsole.Hosting.Sso;
 
-/// <summary>The sessions of this node. A cookie holds only a session's key, so a copy of it is worthless after the logout.</summary>
+/// <summary>
+/// The sessions of this node. A cookie holds only a session's key, so a copy of it is worthless after the logout.
+/// </summary>
 internal sealed class SsoSessions
 {
     private const int MaxPerUser = 20;
@@ -17,14 +19,17 @@ internal sealed class SsoSessions
     /// <returns>The content of the cookie.</returns>
     public ClaimsPrincipal Add(SsoSession session)
     {
-        EvictSessions(_sessions.Where(other => Principal.ByName.Equals(other.Value.Grant.User, session.Grant.User)), MaxPerUser - 1);
+        EvictSessions(
+            _sessions.Where(other => Principal.ByName.Equals(other.Value.Grant.User, session.Grant.User)),
+            MaxPerUser - 1);
         EvictSessions(_sessions.ToArray(), MaxSessions - 1);
         var key = RandomNumberGenerator.GetHexString(64);
         _sessions[key] = session;
         return new ClaimsPrincipal(new ClaimsIdentity([new Claim(KeyClaim, key)], "OIDC"));
     }
 
-    public SsoSession? Find(ClaimsPrincipal? cookie) => cookie?.FindFirst(KeyClaim) is { } key ? _sessions.GetValueOrDefault(key.Value) : null;
+    public SsoSession? Find(ClaimsPrincipal? cookie) =>
+        cookie?.FindFirst(KeyClaim) is { } key ? _sessions.GetValueOrDefault(key.Value) : null;
 
     /// <returns>Null if the grant is replaced, or its session removed.</returns>
     public SsoSession? FindByGrant(string id) => _sessions.Values.FirstOrDefault(session => session.Grant.Id == id);
@@ -32,7 +37,8 @@ internal sealed class SsoSessions
     /// <summary>Keeps the sessions that were used last.</summary>
     private void EvictSessions(IEnumerable<KeyValuePair<string, SsoSession>> sessions, int keep)
     {
-        var ranked = sessions.OrderBy(entry => entry.Value.Grant.Ended.IsCompleted).ThenByDescending(entry => entry.Value.RenewAt);
+        var ranked = sessions.OrderBy(entry => entry.Value.Grant.Ended.IsCompleted)
+            .ThenByDescending(entry => entry.Value.RenewAt);
         foreach (var (key, session) in ranked.Skip(keep))
         {
             session.End();

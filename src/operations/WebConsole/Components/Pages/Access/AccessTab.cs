@@ -18,7 +18,9 @@ public abstract class AccessTab<T> : ComponentBase
     [Parameter]
     public int Page { get; set; }
 
-    /// <summary>The broker that responds may learn of a change a moment after the controller, so tabs keep loading.</summary>
+    /// <summary>
+    /// The broker that responds may learn of a change a moment after the controller, so tabs keep loading.
+    /// </summary>
     private protected TimeSpan Pause { get; } = TimeSpan.FromSeconds(5);
 
     private protected Load<T>? Loader { get; set; }
@@ -64,14 +66,18 @@ public abstract class AccessTab<T> : ComponentBase
     private protected Task OpenAsync<TDialog>(DialogParameters<TDialog> parameters)
         where TDialog : IComponent => ChangeAsync(async () =>
         {
-            var dialog = await Dialogs.ShowAsync<TDialog>(null, parameters, new DialogOptions { FullWidth = true, MaxWidth = MaxWidth.Small });
+            var dialog = await Dialogs.ShowAsync<TDialog>(
+                null, parameters, new DialogOptions { FullWidth = true, MaxWidth = MaxWidth.Small });
             return (await dialog.Result)?.Data as string;
         });
 
     private protected Task DeleteAsync(AclRule rule) => ChangeAsync(async () =>
     {
-        var warningFormat = rule.Permission == AclPermission.Deny ? AccessTexts.DeleteDenyText : AccessTexts.DeleteAllowText;
-        if (!await Dialogs.ConfirmAsync(AccessTexts.DeleteAclTitle, string.Format(null, warningFormat, RuleText.Of(rule)), CommonTexts.Delete))
+        var warningFormat = rule.Permission == AclPermission.Deny
+            ? AccessTexts.DeleteDenyText
+            : AccessTexts.DeleteAllowText;
+        if (!await Dialogs.ConfirmAsync(
+            AccessTexts.DeleteAclTitle, string.Format(null, warningFormat, RuleText.Of(rule)), CommonTexts.Delete))
         {
             return null;
         }

@@ -6,8 +6,11 @@ internal static class Disks
 {
     /// <summary>The used share of a log directory's volume; null if it is unknown.</summary>
     public static double? UsedShare(DirectoryFacts directory) =>
-        directory is { TotalBytes: > 0, FreeBytes: >= 0 } ? 1 - ((double?)directory.FreeBytes / directory.TotalBytes) : null;
+        directory is { TotalBytes: > 0, FreeBytes: >= 0 }
+            ? 1 - ((double?)directory.FreeBytes / directory.TotalBytes)
+            : null;
 
     /// <remarks>Volumes are not added up, because several directories may share one.</remarks>
-    public static double? Fullest(IEnumerable<BrokerFacts> brokers) => brokers.SelectMany(broker => broker.Directories).Max(UsedShare);
+    public static double? Fullest(IEnumerable<BrokerFacts> brokers) =>
+        brokers.SelectMany(broker => broker.Directories).Max(UsedShare);
 }

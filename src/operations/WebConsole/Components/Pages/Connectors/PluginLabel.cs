@@ -7,7 +7,10 @@ using MudBlazor;
 namespace Milena.WebConsole.Components.Pages.Connectors;
 
 /// <summary>A plug-in as the gallery shows it.</summary>
-/// <remarks>The console has the texts of the built-in classes, so they also fit Kafka's workers. Installed plug-ins describe themselves.</remarks>
+/// <remarks>
+/// The console has the texts of the built-in classes, so they also fit Kafka's workers. Installed plug-ins describe
+/// themselves.
+/// </remarks>
 internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title, string Description)
 {
     private static readonly (string Icon, string[] Prefixes)[] Families =
@@ -23,7 +26,9 @@ internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title,
     ];
 
     public string Icon =>
-        Array.Find(Families, family => family.Prefixes.Any(prefix => Plugin.ShortName.StartsWith(prefix, StringComparison.Ordinal))).Icon
+        Array.Find(
+            Families,
+            family => family.Prefixes.Any(prefix => Plugin.ShortName.StartsWith(prefix, StringComparison.Ordinal))).Icon
             ?? Icons.Material.Outlined.Extension;
 
     public static PluginLabel Of(ConnectorPlugin plugin)
@@ -33,7 +38,8 @@ internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title,
         var description = FindBuiltInText("Text") ?? plugin.Description ?? plugin.Class;
         return new PluginLabel(plugin, title, description);
 
-        string? FindBuiltInText(string part) => plugin.IsInstalled ? null : PluginTexts.ResourceManager.GetString(key + part, CultureInfo.CurrentUICulture);
+        string? FindBuiltInText(string part) =>
+            plugin.IsInstalled ? null : PluginTexts.ResourceManager.GetString(key + part, CultureInfo.CurrentUICulture);
     }
 
     /// <param name="className">As a connector's settings have it: with or without the package and the suffix.</param>
@@ -44,7 +50,8 @@ internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title,
 
     /// <summary>Whether each word is in the title, the description, the class or the kind.</summary>
     public bool Matches(string? search) => (search ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries)
-        .All(word => $"{Title} {Description} {Plugin.Class} {Plugin.Kind}".Contains(word, StringComparison.OrdinalIgnoreCase));
+        .All(word =>
+            $"{Title} {Description} {Plugin.Class} {Plugin.Kind}".Contains(word, StringComparison.OrdinalIgnoreCase));
 
     private static string GetResourceKey(string className) => Suffix().Replace(Workers.ShortName(className), "");
 

@@ -28,21 +28,33 @@ internal static class Workers
     };
 
     /// <summary>The condition to show. After a failed reload, nothing confirms that the work still runs.</summary>
-    public static Condition Confirmed(Condition condition, bool isStale) => isStale && condition == Condition.Running ? Condition.Unknown : condition;
+    public static Condition Confirmed(Condition condition, bool isStale) =>
+        isStale && condition == Condition.Running ? Condition.Unknown : condition;
 
     public static Color ColorOf(Condition condition) =>
-        condition switch { Condition.Failed => Color.Error, Condition.Retrying or Condition.Unknown => Color.Warning, _ => Color.Default };
+        condition switch
+        {
+            Condition.Failed => Color.Error,
+            Condition.Retrying or Condition.Unknown => Color.Warning,
+            _ => Color.Default,
+        };
 
     /// <summary>Why a connector has failed or is unknown, or since when and why it retries; otherwise null.</summary>
     public static string? ReasonOf(ConnectorStatus connector, int max) => connector switch
     {
         { Reason: null } => null,
         { RetryingSince: { } since } =>
-            string.Format(null, ConnectorTexts.RetryingFor, Amounts.Duration(DateTimeOffset.UtcNow - since), LongText.Cut(connector.Reason, max)),
+            string.Format(
+                null,
+                ConnectorTexts.RetryingFor,
+                Amounts.Duration(DateTimeOffset.UtcNow - since),
+                LongText.Cut(connector.Reason, max)),
         _ => LongText.Cut(connector.Reason, max),
     };
 
-    /// <summary>Kafka's workers report neither rates nor drops, so zero drops are shown only if a rate is reported.</summary>
+    /// <summary>
+    /// Kafka's workers report neither rates nor drops, so zero drops are shown only if a rate is reported.
+    /// </summary>
     public static string DroppedOf(ConnectorStatus connector) =>
         connector is { DroppedRecords: 0, RecordsPerSecond: null } ? "–" : Amounts.Count(connector.DroppedRecords);
 
@@ -59,7 +71,8 @@ internal static class Workers
             _ => ConnectorTexts.UnknownKind,
         };
 
-    public static string DescribeSupport(string support) => support == "built-in" ? ConnectorTexts.BuiltIn : ConnectorTexts.Community;
+    public static string DescribeSupport(string support) =>
+        support == "built-in" ? ConnectorTexts.BuiltIn : ConnectorTexts.Community;
 
     public static string ShortName(string className) => className[(className.LastIndexOf('.') + 1)..];
 }

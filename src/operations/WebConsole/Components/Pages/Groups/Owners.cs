@@ -29,10 +29,13 @@ internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, s
         var connectors = await connectorsRequest;
         var queries = await queriesRequest;
         return new(
-            GroupOwner.Of(connectors.Items.Select(ConnectorFacts.Of), queries.Items.Select(QueryFacts.Of)), connectors.Problem ?? queries.Problem);
+            GroupOwner.Of(connectors.Items.Select(ConnectorFacts.Of), queries.Items.Select(QueryFacts.Of)),
+            connectors.Problem ?? queries.Problem);
     }
 
-    /// <summary>What a user must know before the group's offsets are changed or deleted; null for the group of an application.</summary>
+    /// <summary>
+    /// What a user must know before the group's offsets are changed or deleted; null for the group of an application.
+    /// </summary>
     public string? WarningFor(string group)
     {
         if (ByGroup.GetValueOrDefault(group) is { Subject: var owner })
@@ -50,7 +53,8 @@ internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, s
         {
             return new(response is null ? [] : await response);
         }
-        catch (Exception e) when (e is ServiceException or SqlClientException or HttpRequestException or OperationCanceledException)
+        catch (Exception e)
+            when (e is ServiceException or SqlClientException or HttpRequestException or OperationCanceledException)
         {
             return new([], Failures.Describe(e));
         }

@@ -24,7 +24,8 @@ internal static class PartitionNumbers
             }
         }
 
-        return string.Join(", ", ranges.Select(range => range.First == range.Last ? $"{range.First}" : $"{range.First}-{range.Last}"));
+        return string.Join(
+            ", ", ranges.Select(range => range.First == range.Last ? $"{range.First}" : $"{range.First}-{range.Last}"));
     }
 
     /// <returns>Null, which means all partitions, if the text is empty.</returns>
@@ -40,7 +41,10 @@ internal static class PartitionNumbers
         foreach (var part in text.Split(',', StringSplitOptions.TrimEntries))
         {
             var ends = part.Split('-', StringSplitOptions.TrimEntries);
-            if (ends.Length > 2 || !TryParsePartition(ends[0], out var first) || !TryParsePartition(ends[^1], out var last) || last < first)
+            if (ends.Length > 2
+                || !TryParsePartition(ends[0], out var first)
+                || !TryParsePartition(ends[^1], out var last)
+                || last < first)
             {
                 throw new FormatException(string.Format(null, GroupTexts.BadPartitions, text));
             }

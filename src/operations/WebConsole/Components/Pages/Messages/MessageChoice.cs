@@ -39,18 +39,26 @@ public sealed record MessageChoice
     /// <summary>Whether the search also reads where messages of its condition are unlikely.</summary>
     public bool ReadsAll { get; init; }
 
-    /// <summary>The key to read through the key index, as <see cref="LookupOf"/> writes it; null for a search.</summary>
+    /// <summary>
+    /// The key to read through the key index, as <see cref="LookupOf"/> writes it; null for a search.
+    /// </summary>
     public string? Lookup { get; init; }
 
     /// <summary>The lowest version to show of that key, or <see cref="Latest"/>; null for the first.</summary>
     public string? Version { get; init; }
 
     /// <summary>Whether every message of the topic fits.</summary>
-    public bool IsOfAll => From is RecordStart.Newest or RecordStart.Oldest && (Key ?? Value ?? Header ?? Where ?? Partitions) is null;
+    public bool IsOfAll =>
+        From is RecordStart.Newest or RecordStart.Oldest && (Key ?? Value ?? Header ?? Where ?? Partitions) is null;
 
     /// <summary>Whether any option beyond the form's first line is set.</summary>
     public bool HasDetails =>
-        Key is not null || Header is not null || Where is not null || Partitions is not null || Limit != DefaultLimit || KeyFormat != default
+        Key is not null
+        || Header is not null
+        || Where is not null
+        || Partitions is not null
+        || Limit != DefaultLimit
+        || KeyFormat != default
             || ValueFormat != default;
 
     /// <summary>The query parameters of the page's address. Null removes a parameter.</summary>
@@ -123,7 +131,8 @@ public sealed record MessageChoice
 
     /// <returns>The type's default if the name is missing or unknown.</returns>
     public static T Read<T>(string? name)
-        where T : struct, Enum => Enum.TryParse<T>(name, ignoreCase: true, out var value) && Enum.IsDefined(value) ? value : default;
+        where T : struct, Enum =>
+            Enum.TryParse<T>(name, ignoreCase: true, out var value) && Enum.IsDefined(value) ? value : default;
 
     private static string? FormatUnlessDefault<T>(T value)
         where T : struct, Enum => value.Equals(default(T)) ? null : value.ToString().ToLowerInvariant();

@@ -29,7 +29,8 @@ internal static class MirrorLabels
     };
 
     /// <summary>A lag that is not known never looks like none.</summary>
-    public static string RecordsOf(MirrorTopicStatus topic) => topic.RecordsBehind is { } records ? Amounts.Count(records) : DescribeMissingLag(topic);
+    public static string RecordsOf(MirrorTopicStatus topic) =>
+        topic.RecordsBehind is { } records ? Amounts.Count(records) : DescribeMissingLag(topic);
 
     /// <inheritdoc cref="RecordsOf"/>
     public static string TimeOf(MirrorTopicStatus topic) => topic.SinceInStep() switch
@@ -39,5 +40,6 @@ internal static class MirrorLabels
         { } time => Amounts.Duration(time),
     };
 
-    private static string DescribeMissingLag(MirrorTopicStatus topic) => topic.IsFromSource() ? MirrorTexts.NotKnown : "–";
+    private static string DescribeMissingLag(MirrorTopicStatus topic) =>
+        topic.IsFromSource() ? MirrorTexts.NotKnown : "–";
 }

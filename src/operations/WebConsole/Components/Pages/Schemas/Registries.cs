@@ -12,8 +12,8 @@ internal static class Registries
         cluster.Clients.Registry is { } address ? new SubjectRegistry(cluster.Http, address) : null;
 
     /// <summary>
-    /// A registry client for decoding records; null if the node serves no registry. It fails fast, because a user is waiting and records without
-    /// a schema need no registry.
+    /// A registry client for decoding records; null if the node serves no registry. It fails fast, because a user is
+    /// waiting and records without a schema need no registry.
     /// </summary>
     public static SchemaRegistryClient? ClientOf(ClusterAccess cluster)
     {

@@ -5,5 +5,6 @@ internal static class SchemaKinds
 {
     public static IReadOnlyList<string> All { get; } = ["AVRO", "JSON", "PROTOBUF"];
 
-    public static string Describe(string type) => type switch { "AVRO" => "Avro", "JSON" => "JSON Schema", "PROTOBUF" => "Protobuf", _ => type };
+    public static string Describe(string type) =>
+        type switch { "AVRO" => "Avro", "JSON" => "JSON Schema", "PROTOBUF" => "Protobuf", _ => type };
 }

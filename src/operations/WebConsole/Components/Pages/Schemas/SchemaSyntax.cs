@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.WebConsole.Components.Pages.Schemas;
 
-/// <summary>Splits the text of a schema into tokens for colouring. Any text is accepted, and no character is lost.</summary>
+/// <summary>
+/// Splits the text of a schema into tokens for colouring. Any text is accepted, and no character is lost.
+/// </summary>
 internal static partial class SchemaSyntax
 {
     /// <summary>A longer text gets no colours, because the node keeps an element for each token.</summary>

@@ -22,11 +22,13 @@ internal static class QueryLabels
         var progress = lag switch
         {
             { Records: > 0 } => string.Format(null, SqlTexts.QueryLag, Amounts.Count(lag.Records)),
-            { Partitions.Count: > 0 } when lag.Partitions.All(partition => partition.End is not null) => SqlTexts.QueryHasReadAll,
+            { Partitions.Count: > 0 } when lag.Partitions.All(partition => partition.End is not null) =>
+                SqlTexts.QueryHasReadAll,
             { Partitions.Count: 0 } when query.State == "RUNNING" => SqlTexts.QueryHasNoProgress,
             _ => "",
         };
-        var state = string.Format(null, stateFormat, string.Join(", ", query.Reads), string.Join(", ", query.Writes), query.Id);
+        var state = string.Format(
+            null, stateFormat, string.Join(", ", query.Reads), string.Join(", ", query.Writes), query.Id);
         return $"{state} {progress}".Trim();
     }
 }

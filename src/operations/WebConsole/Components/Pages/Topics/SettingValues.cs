@@ -46,7 +46,9 @@ internal static class SettingValues
         }
 
         // Many broker settings are the defaults of topic settings, and have the same name with a prefix.
-        return FindDescription(setting.Name) ?? FindDescription(StripPrefix(setting.Name, "log.cleaner.")) ?? FindDescription(StripPrefix(setting.Name, "log."));
+        return FindDescription(setting.Name)
+            ?? FindDescription(StripPrefix(setting.Name, "log.cleaner."))
+                ?? FindDescription(StripPrefix(setting.Name, "log."));
     }
 
     public static string SourceOf(ConfigSource source) => source switch
@@ -59,7 +61,8 @@ internal static class SettingValues
         _ => source.ToString(),
     };
 
-    private static string? FindDescription(string? name) => name is null ? null : SettingTexts.ResourceManager.GetString(name, SettingTexts.Culture);
+    private static string? FindDescription(string? name) =>
+        name is null ? null : SettingTexts.ResourceManager.GetString(name, SettingTexts.Culture);
 
     private static string? StripPrefix(string name, string prefix) =>
         name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : null;
